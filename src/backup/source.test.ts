@@ -1,6 +1,6 @@
 /** Who may read a backup from the nodes, and at which of them. */
 import { describe, expect, test } from 'vitest';
-import { isFailure, MemberApi } from '../cli/member/cluster.ts';
+import { MemberApi } from '../cli/member/cluster.ts';
 import { closedStageOfAll } from '../cli/testing/closed-stage.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
 import { MEMBERS_PATH } from '../operator/membership/types.ts';
@@ -75,7 +75,7 @@ describe('with one group', () => {
     const openAtFirst = () => Source.open(nodes.slice(0, 1), ANONYMOUS);
     const early = await openAtFirst();
     const api = new MemberApi(nodes.slice(1), ANONYMOUS);
-    await until(async () => !isFailure(await api.post(MEMBERS_PATH, { remove: [1] })));
+    await until(() => api.post(MEMBERS_PATH, { remove: [1] }).then(Boolean, () => false));
     await until(() => three.members[0]!.daemon.node.state.roster.standing === 'removed');
     const late = await openAtFirst();
     await closeCluster(three.members.splice(0, 1));

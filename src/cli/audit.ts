@@ -24,7 +24,6 @@ export function register(program: Command): void {
   const count = integerWithin(1, KINDS.length * RECORDS_MAX);
   const command = program
     .command('audit')
-    .description('show who changed users, settings or members, flushed, or took a backup')
     .addOption(new Option('--kind <kind>', 'show only actions of this kind').choices(KINDS))
     .option('--count <number>', 'how many of the latest actions to show', count, COUNT_DEFAULT)
     .addOption(outputOption());

@@ -37,7 +37,6 @@ import {
   removeOutline,
   replacedIn,
   spanOption,
-  stopSignal,
   withPlaceFlags,
   writtenText,
 } from './backup/flags.ts';
@@ -51,6 +50,7 @@ import {
   timeoutOption,
 } from './options/arguments.ts';
 import { nodesIn, withNodeFlags } from './options/http-nodes.ts';
+import { stopSignal } from './serve/signals.ts';
 
 const TIMEOUT_MS = 60_000;
 const SHOWN_BYTES_MAX = 200;
@@ -78,7 +78,7 @@ interface Flags extends AccessFlags, PlaceFlags {
 type Action = (command: Command, flags: Flags, progress: Progress) => Promise<void>;
 
 export function register(program: Command): void {
-  const backup = program.command('backup').description('back up a running cluster');
+  const backup = program.command('backup');
   const add = (name: string, description: string, action: Action): Command => {
     const command = backup.command(name).description(description).argument('<place>', PLACE);
     return command.action(() => runAction((progress) => action(command, command.opts(), progress)));

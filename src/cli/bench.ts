@@ -4,6 +4,7 @@
  * Keys are a prefix (bench/own-keys.ts) and twelve digits. Nothing is warmed up. Reads of keys that
  * were never written are counted as misses; --fill writes every key first.
  */
+
 import { availableParallelism } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { errorRow, type Failure, failure } from '../base/errors.ts';
@@ -28,7 +29,7 @@ import { newRunId, OwnKeys, prefixOfRun, RUN_ID, watchRun } from './bench/own-ke
 import { fillSharesOf, type Plan, parseMix, type Share, sharesOf, WIRES } from './bench/plan.ts';
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares, STOPPED } from './bench/run.ts';
-import { STOP_SIGNALS, statusAfter } from './lock/program.ts';
+import { STOP_SIGNALS } from './lock/program.ts';
 import { type AccessFlags, accessOf, TARGET_FLAGS, withAccess } from './options/access-flags.ts';
 import {
   addresses,
@@ -38,6 +39,7 @@ import {
   timeoutOption,
 } from './options/arguments.ts';
 import { givenOnce } from './options/http-nodes.ts';
+import { stopSignal } from './serve/signals.ts';
 
 const CONNECTIONS_MAX = 1024;
 const OPERATIONS_MAX = 1_000_000_000;
@@ -67,7 +69,6 @@ interface BenchFlags extends AccessFlags, PlanFlags {
 export function register(program: Command): void {
   const command = program
     .command('bench')
-    .description("measure a cluster's throughput and latency with pipelined requests")
     .argument(
       '[addresses]',
       'HOST:PORT, or a comma-separated list to spread the load over',
@@ -171,17 +172,11 @@ async function measureAndRemove(
   measure: (stop: AbortSignal) => Promise<ExitStatus>,
 ): Promise<number> {
   const endWatch = watchRun(id);
-  const stopping = new AbortController();
-  for (const signal of STOP_SIGNALS) {
-    process.on(signal, () => {
-      if (stopping.signal.aborted) process.exit(statusAfter(signal));
-      stopping.abort(signal);
-    });
-  }
+  const stop = stopSignal(STOP_SIGNALS);
   let status: ExitStatus | null = null;
   try {
-    status = await measure(stopping.signal);
-    return stopping.signal.aborted ? statusAfter(stopping.signal.reason) : status;
+    status = await measure(stop);
+    return stop.aborted ? stop.reason : status;
   } finally {
     await keys
       .remove(status !== EXIT.OK)
@@ -298,7 +293,4 @@ function problemOf(filled: Finding | string): string | null {
   return filled.problem ?? reason ?? null;
 }
 
-function printError(reason: string): ExitStatus {
-  process.stderr.write(`UNAVAILABLE ${reason}\n  ${errorRow('UNAVAILABLE').remedy}\n`);
-  return EXIT.UNAVAILABLE;
-}
+const printError = (reason: string): ExitStatus => printFailure(failure('UNAVAILABLE', reason));

@@ -3,6 +3,7 @@
  *
  * Runs the given command. Without one, it prompts on a terminal and otherwise reads a script.
  */
+
 import { isatty } from 'node:tty';
 import { type Command, Option } from 'commander';
 import type { ApexError } from '../../clients/js/apex_kv.mjs';
@@ -16,11 +17,10 @@ import { withTextValues } from './client/dashed-values.ts';
 import { malformed, parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
 import { Interpreter } from './client/interpreter.ts';
-import { isEndless, listenUntilSignal } from './client/listen.ts';
+import { isEndless, listenUntilSignal, type Shell } from './client/listen.ts';
 import { type Form, Printer } from './client/printer.ts';
 import { runRepl } from './client/repl.ts';
 import { runScript } from './client/script.ts';
-import type { Shell } from './client/shell.ts';
 import { valueSource } from './client/value-files.ts';
 import { type AccessFlags, accessOf, TARGET_FLAGS, withAccess } from './options/access-flags.ts';
 import {
@@ -53,7 +53,6 @@ export function register(program: Command): void {
   const command = program
     .enablePositionalOptions()
     .command('client')
-    .description('talk to a cluster: a prompt, one command, or a script on standard input')
     .argument('[addresses]', 'HOST:PORT, or several with commas to try in turn (env: APEX_NODES)')
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
     .addOption(

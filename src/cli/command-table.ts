@@ -2,7 +2,8 @@
  * All commands of `kv`. Each is a file in this folder, or `command.ts` in a folder of its own.
  *
  * A row has the command's line of `kv --help`, so that the help loads no command. test/cli/help.test.ts
- * checks that each row says what its command registers.
+ * checks each row's usage. The summary is the command's description everywhere, except that `kv serve`
+ * runs without this table and so repeats its own.
  */
 
 import type { CommandFile } from './program.ts';

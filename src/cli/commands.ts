@@ -14,21 +14,17 @@ const nameOf = ({ usage }: CommandRow): string => usage.split(' ')[0]!;
 export async function runCommand(args: readonly string[], further: readonly CommandRow[]) {
   const rows = [...COMMANDS, ...further, ...DESCRIBING_COMMANDS];
   const asked = rows.find((row) => nameOf(row) === args[0]);
-  if (asked !== undefined) {
-    const needed = DESCRIBING_COMMANDS.includes(asked) ? rows : [asked];
-    return runProgram(newProgram(await Promise.all(needed.map((row) => row.load()))), args);
-  }
+  const shown = asked === undefined || DESCRIBING_COMMANDS.includes(asked) ? rows : [asked];
   // A later word may name a command, as in `kv help client`.
-  const files = rows.map((row) => (args.includes(nameOf(row)) ? row.load() : summaryOnly(row)));
-  return runProgram(newProgram(await Promise.all(files)), args);
+  const isNeeded = (row: CommandRow) => asked !== undefined || args.includes(nameOf(row));
+  const files = shown.map((row) => (isNeeded(row) ? row.load() : usageOnly(row)));
+  const program = newProgram(await Promise.all(files));
+  for (const [at, { summary }] of shown.entries()) program.commands[at]!.description(summary);
+  return runProgram(program, args);
 }
 
 /** Stands in for a command that the command line does not name, and which so cannot run. */
-function summaryOnly({ usage, summary }: CommandRow): CommandFile {
-  return {
-    register(program) {
-      // Commander takes each word after the name for an argument, and prints `[options]` as it is.
-      program.command(usage).description(summary);
-    },
-  };
+function usageOnly({ usage }: CommandRow): CommandFile {
+  // Commander takes each word after the name for an argument, and prints `[options]` as it is.
+  return { register: (program) => void program.command(usage) };
 }

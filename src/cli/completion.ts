@@ -8,7 +8,6 @@ const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript };
 export function register(program: Command): void {
   program
     .command('completion')
-    .description('print the completion script for a shell')
     .addArgument(
       new Argument('<shell>', 'the shell that will load the script').choices(Object.keys(SCRIPTS)),
     )

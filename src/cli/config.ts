@@ -45,9 +45,7 @@ interface ConfigFlags extends AccessFlags {
 }
 
 export function register(program: Command): void {
-  const command = program
-    .command('config')
-    .description("show or change the cluster's replicated settings");
+  const command = program.command('config');
   const get = command
     .command('get')
     .description('show all settings, or the named ones')

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
-import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
+import { exitOnClosedStdout, note } from '../terminal/output.ts';
 import { examineCluster, judgeCluster, judgeGivenNodes } from './doctor/cluster.ts';
 import type { Diagnosis } from './doctor/findings.ts';
 import { judgeThisMachine } from './doctor/machine.ts';
@@ -23,9 +23,7 @@ interface Flags extends AccessFlags {
 }
 
 export function register(program: Command): void {
-  const doctor = program
-    .command('doctor')
-    .description('check a running cluster, or a machine before it joins');
+  const doctor = program.command('doctor');
   withFlags(withNodes(doctor.command('cluster', { isDefault: true })))
     .description('check every member, and the ports between them (the default)')
     .action((_, flags: Flags, command: Command) => checkCluster(flags, command));
@@ -48,10 +46,7 @@ const withFlags = (command: Command): Command =>
 async function checkCluster(flags: Flags, command: Command): Promise<void> {
   const [nodes, access] = [nodesOf(command), await accessOf(flags)];
   const found = await examineCluster(nodes, access, flags.timeout);
-  if ('code' in found) {
-    process.exitCode = printFailure(found);
-    return;
-  }
+
   const diagnosis = judgeCluster(found);
   await judgeGivenNodes(diagnosis, nodes, access);
   report(diagnosis, found.members, flags);

@@ -50,7 +50,6 @@ export function register(program: Command): void {
   );
   const command = program
     .command('export')
-    .description("write the keys as JSON lines or Redis' RDB, or the strings as CSV")
     .argument('[file]', 'the file to write or replace; - is standard output', '-')
     .addOption(nodesOption())
     .addOption(format.choices(['jsonl', 'csv', 'rdb']))

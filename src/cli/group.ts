@@ -1,8 +1,9 @@
 /** `kv group`: shows where the groups live, waits for their moves, and pauses healing. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
+import { CommandError } from '../client/access.ts';
 import { troublesOf } from '../operator/groups/troubles.ts';
 import type { GroupsView } from '../operator/groups/types.ts';
 import type { OutputForm } from '../terminal/output.ts';
@@ -10,16 +11,14 @@ import { escapeControls, printableJson } from '../terminal/quoting.ts';
 import { addCheck } from './group/check.ts';
 import { groupsText, nodesText, unsettledText } from './group/texts.ts';
 import { isFailure, type MemberApi } from './member/cluster.ts';
-import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
-import { isPassing, newProgressLine, POLL_MS } from './member/waiting.ts';
+import { openCluster, withClusterFlags } from './member/flags.ts';
+import { ifPassing, newProgressLine, POLL_MS } from './member/waiting.ts';
 import { duration } from './options/arguments.ts';
 
 const CONFIG_PATH = '/api/v1/config';
 
 export function register(program: Command): void {
-  const group = program
-    .command('group')
-    .description("show the Raft groups, and control whether a dead node's replicas are replaced");
+  const group = program.command('group');
   withClusterFlags(group.command('list'))
     .description("show each group's leader, replicas and size, and a move in progress")
     .action((_, command: Command) => show(command, groupsText));
@@ -43,28 +42,26 @@ type Render = (view: GroupsView, form: OutputForm) => string;
 
 async function show(command: Command, render: Render): Promise<void> {
   const { api, form } = await openCluster(command);
-  printAnswer(await api.groups(), (view) => {
-    if (view.groups.some((it) => !it.isAvailable)) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
-    return render(view, form);
-  });
+  const view = await api.groups();
+  if (view.groups.some((it) => !it.isAvailable)) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
+  process.stdout.write(render(view, form));
 }
 
 async function wait(command: Command, timeoutMs: number): Promise<void> {
   const { api, form } = await openCluster(command);
-  printAnswer(await untilSettled(api, timeoutMs), (view) => groupsText(view, form));
+  process.stdout.write(groupsText(await untilSettled(api, timeoutMs), form));
 }
 
-async function untilSettled(api: MemberApi, timeoutMs: number) {
+async function untilSettled(api: MemberApi, timeoutMs: number): Promise<GroupsView> {
   const giveUpAt = performance.now() + timeoutMs;
   const show = newProgressLine();
   for (; ; await sleep(POLL_MS)) {
-    const view = await api.groups();
-    if (isFailure(view) && !isPassing(view)) return view;
+    const view = await api.groups().catch(ifPassing);
     const state = isFailure(view) ? view.detail : unsettledText(view);
-    if (state === null) return view;
+    if (state === null) return view as GroupsView;
     if (performance.now() >= giveUpAt) {
       const code = isFailure(view) ? view.code : troublesOf(view)[0]?.code;
-      return failure(code ?? 'CHANGE_PENDING', state);
+      throw new CommandError(code ?? 'CHANGE_PENDING', state);
     }
     show(escapeControls(state));
   }
@@ -72,7 +69,7 @@ async function untilSettled(api: MemberApi, timeoutMs: number) {
 
 async function setHealing(command: Command, healing: 'on' | 'paused'): Promise<void> {
   const { api, form } = await openCluster(command);
-  const answer = await api.post(CONFIG_PATH, { healing });
+  await api.post(CONFIG_PATH, { healing });
   const text = form === 'table' ? `healing is ${healing}` : healing;
-  printAnswer(answer, () => `${form.startsWith('json') ? printableJson({ healing }) : text}\n`);
+  process.stdout.write(`${form.startsWith('json') ? printableJson({ healing }) : text}\n`);
 }

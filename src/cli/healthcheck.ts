@@ -5,12 +5,13 @@
  * Health routes need neither TLS nor a login. In a node's container the variables of TLS are the
  * node's own, and its certificate may lack the loopback address. So only a flag turns them on.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
-import { type Address, addressText, parseAddresses } from '../client/address.ts';
+import { type Address, addressText, isWildcard, parseAddresses } from '../client/address.ts';
 import { denialIn, httpGet, readinessIn } from '../client/http.ts';
 import { DEFAULT_PORT, ownNodeValue } from './configuration/own-node.ts';
 import {
@@ -34,7 +35,6 @@ interface HealthFlags extends AccessFlags {
 
 export function register(program: Command): void {
   withAccess(program.command('healthcheck'))
-    .description('exit with 0 if the node is ready, with 9 if not')
     .argument(
       '[address]',
       "the node's client address, HOST:PORT (default: from APEX_PORT and APEX_LISTEN, or APEX_CONFIG)",
@@ -68,7 +68,7 @@ function ownNode(command: Command): readonly Address[] {
   const { APEX_CONFIG } = process.env;
   const port = ownNodeValue('port') ?? (APEX_CONFIG ? DEFAULT_PORT : null);
   const listen = ownNodeValue('listen');
-  const host = listen === null || ['::', '0.0.0.0'].includes(listen) ? '127.0.0.1' : listen;
+  const host = listen === null || isWildcard(listen) ? '127.0.0.1' : listen;
   const parsed =
     port === null ? 'unset' : parseAddresses(addressText({ host, port: Number(port) }));
   if (typeof parsed !== 'string') return parsed;

@@ -9,7 +9,6 @@ import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
-import type { Address } from '../client/address.ts';
 import type { Declaration } from '../core/features/search/declarations.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
@@ -36,7 +35,6 @@ import { masterBySentinel } from '../transfer/redis/sentinel.ts';
 import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
-import { CopyGuard } from '../transfer/safety/open-copy.ts';
 import { visitRedis, watchOf } from '../transfer/safety/secured-sources.ts';
 import {
   declareAll,
@@ -44,41 +42,28 @@ import {
   ONLY_DATABASE_0,
   sendingTo,
 } from '../transfer/search-indexes.ts';
-import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/aof.ts';
+import { type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
 import { fromEtcd } from './import/etcd.ts';
 import { fromEtcdFile, isEtcdFile, refuseSnapshotFlags } from './import/etcd-file.ts';
 import {
   addLiveFlags,
+  guardOf,
+  type ImportFlags,
   isClusterUrl,
-  type LiveFlags,
   runStep,
   stepOf,
-  type TargetFlags,
 } from './import/live.ts';
-import { addTlsFlags, handshakesOf, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { addTlsFlags, handshakesOf, NEED_TLS, tlsOptionsOf } from './import/tls.ts';
+import { accessOf, nodesOption, withAccess } from './options/access-flags.ts';
 import { addresses, databaseNumber, timeoutOption, valueParser } from './options/arguments.ts';
 import { ACCESS_HEADING } from './options/given-target.ts';
 
 const TIMEOUT_MS = 30_000;
 
-interface ImportFlags
-  extends TargetFlags,
-    TlsFlags,
-    LiveFlags,
-    FileFlags,
-    Omit<AccessFlags, 'tls'> {
-  readonly toTls?: true;
-  readonly http?: readonly Address[];
-}
-
 export function register(program: Command): void {
   const command = program
     .command('import')
-    .description(
-      'copy the keys of a running Redis or etcd, or of a file in JSON lines, CSV, RDB or AOF',
-    )
     .argument(
       '<source>',
       `a file, etcd's snapshot, Redis' append-only folder, - for standard input, or ${URL_FORM}`,
@@ -124,7 +109,8 @@ export function register(program: Command): void {
       const isTargetNamed = ['to', 'nodes'].some((name) =>
         ['cli', 'env'].includes(command.getOptionValueSource(name) ?? ''),
       );
-      return from(source, { ...flags, isTargetNamed }, progress);
+      const to = command.getOptionValue('nodes') ?? flags.to;
+      return from(source, { ...flags, to, isTargetNamed }, progress);
     });
   });
 }
@@ -150,31 +136,15 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   const { REDISCLI_AUTH = '', APEX_SENTINEL_PASSWORD: sentinelPassword = '' } = process.env;
   const step = stepOf(flags, text);
   const redis = { url, tls, timeoutMs: flags.timeout, password: REDISCLI_AUTH, sentinelPassword };
-  const to = flags.nodes ?? flags.to;
-  const [handshakes, allowsOpenCopy] = [handshakesOf(flags, tls), flags.allowOpenCopy === true];
+  const { to, skipModuleData: skipsModuleData = false } = flags;
+  const handshakes = handshakesOf(flags, tls);
   if (step !== null) {
-    const { isTargetNamed, force, skipModuleData: skipsModuleData = false } = flags;
-    return await runStep(
-      step,
-      {
-        redis: { ...redis, skipsModuleData },
-        to,
-        access,
-        isTargetNamed,
-        isForced: force === true,
-        allowsOpenCopy,
-        handshakes,
-      },
-      progress,
-    );
+    const move = { redis: { ...redis, skipsModuleData }, flags, access, handshakes };
+    return await runStep(step, move, progress);
   }
   const address = (await masterBySentinel(redis)) ?? url.address;
   const source = new Source({ ...url, address }, tls, flags.timeout);
-  const guard = new CopyGuard(
-    { nodes: to, access, timeoutMs: flags.timeout },
-    allowsOpenCopy,
-    progress,
-  );
+  const guard = guardOf(flags, access, progress);
   let target: Target | null = null;
   let copy: RedisImport | null = null;
   try {
@@ -243,7 +213,7 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
     const source = await recordsIn(handle, path, flags, progress).catch(refusing(path, 'byte'));
     const isDryRun = flags.dryRun === true;
     copy = new FileImport(source, { db: flags.db ?? null, pattern: flags.match, isDryRun });
-    if (!isDryRun) target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
+    if (!isDryRun) target = await Target.open(flags.to, flags.timeout, access);
     try {
       await copy.check(notesOn(progress));
     } catch (error) {
@@ -288,7 +258,7 @@ async function declareIndexes(
 async function recordsIn(
   handle: FileHandle,
   path: string,
-  flags: FileFlags,
+  flags: ImportFlags,
   progress: Progress,
 ): Promise<RecordSource> {
   const rdb = await RdbFile.of(handle);

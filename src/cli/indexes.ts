@@ -20,9 +20,7 @@ interface Flags extends ClusterFlags {
 }
 
 export function register(program: Command): void {
-  const index = program
-    .command('index')
-    .description('manage the prefixes whose keys can be read in order');
+  const index = program.command('index');
   const onPrefix = (name: string, description: string): Command =>
     index
       .command(name)

@@ -1,4 +1,5 @@
 /** `kv lock NAME -- COMMAND`: runs a program while it holds a lock (docs/develop/locks.md). */
+
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,9 +9,10 @@ import { failure, isErrorCode } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { clientOptionsOf } from '../client/access.ts';
 import { note, printFailure } from '../terminal/output.ts';
-import { runGuarded, STOP_SIGNALS, statusAfter, untilLost } from './lock/program.ts';
+import { runGuarded, STOP_SIGNALS, untilLost } from './lock/program.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, duration, timeoutOption } from './options/arguments.ts';
+import { statusAfter } from './serve/signals.ts';
 
 const TTL_MS = 15_000;
 const TIMEOUT_MS = 15_000;
@@ -32,7 +34,6 @@ interface Flags extends ClusterFlags {
 export function register(program: Command): void {
   const command = program
     .command('lock')
-    .description('run a program while holding a lock')
     .usage('[options] <name> [-- command ...]')
     .argument('<name>', "the lock's key")
     .argument(

@@ -4,12 +4,9 @@ import { EXIT } from '../base/exit.ts';
 import { SERVICE, VERSION } from './version.ts';
 
 export function register(program: Command): void {
-  program
-    .command('man')
-    .description('print the manual page; read it with: kv man | man -l -')
-    .action(() => {
-      process.stdout.write(`${manPage(program).join('\n')}\n`);
-    });
+  program.command('man').action(() => {
+    process.stdout.write(`${manPage(program).join('\n')}\n`);
+  });
 }
 
 function manPage(program: Command): string[] {

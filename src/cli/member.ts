@@ -1,12 +1,13 @@
 /** `kv member`: lists, adds, removes and moves members, and moves the leadership. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
+import { asFailure } from '../client/access.ts';
 import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
 import type { MemberPlan, MemberRequest } from '../operator/membership/types.ts';
 import { MEMBERS_PATH } from '../operator/membership/types.ts';
 import { printableJson } from '../terminal/quoting.ts';
-import { isFailure } from './member/cluster.ts';
-import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
+import { openCluster, withClusterFlags } from './member/flags.ts';
 import { planText, viewText } from './member/texts.ts';
 import { awaitChange } from './member/waiting.ts';
 import { duration, valueParser } from './options/arguments.ts';
@@ -19,7 +20,7 @@ interface Flags {
 }
 
 export function register(program: Command): void {
-  const member = program.command('member').description("show or change the cluster's members");
+  const member = program.command('member');
   withClusterFlags(member.command('list'))
     .description('show the members, and a change in progress')
     .action((_, command: Command) => list(command));
@@ -91,27 +92,24 @@ function pairsIn(words: readonly string[], command: Command): { id: number; addr
 
 async function list(command: Command): Promise<void> {
   const { api, form } = await openCluster(command);
-  printAnswer(await api.view(), (view) => {
-    if (view.survives < 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
-    return viewText(view, form);
-  });
+  const view = await api.view();
+  if (view.survives < 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
+  process.stdout.write(viewText(view, form));
 }
 
 async function change(command: Command, request: MemberRequest): Promise<void> {
   const { plan = false, wait, timeout = null } = command.opts<Flags>();
   const { api, form } = await openCluster(command);
   // The given nodes may be the ones that leave.
-  if (!plan && wait) await api.view();
+  if (!plan && wait) await api.view().catch(asFailure);
   const answer = await api.post<MemberPlan>(MEMBERS_PATH, { ...request, plan });
-  if (isFailure(answer) || plan || !wait) printAnswer(answer, (it) => planText(it, form));
-  else printAnswer(await awaitChange(api, request, timeout), (view) => viewText(view, form));
+  if (plan || !wait) process.stdout.write(planText(answer, form));
+  else process.stdout.write(viewText(await awaitChange(api, request, timeout), form));
 }
 
 async function transfer(command: Command, to: number | undefined): Promise<void> {
   const { api, form } = await openCluster(command);
   const answer = await api.post<{ leader: number }>(`${MEMBERS_PATH}/leader`, { to });
-  printAnswer(answer, ({ leader }) => {
-    const text = form === 'table' ? `node ${leader} leads` : `${leader}`;
-    return `${form.startsWith('json') ? printableJson(answer) : text}\n`;
-  });
+  const text = form === 'table' ? `node ${answer.leader} leads` : `${answer.leader}`;
+  process.stdout.write(`${form.startsWith('json') ? printableJson(answer) : text}\n`);
 }

@@ -1,7 +1,6 @@
 /** `kv memory`: what fills the store, by prefix and type. */
 
 import type { Command } from 'commander';
-import type { Failure } from '../base/errors.ts';
 import { encodeUtf8 } from '../base/text.ts';
 import { typeName } from '../core/apply/data-types.ts';
 import { decodeKey, encodeKey } from '../operator/http/key-text.ts';
@@ -11,8 +10,8 @@ import { MEMORY_PATH, type UsagePage } from '../operator/usage/types.ts';
 import { column, type Listing, note, type OutputForm, textIn } from '../terminal/output.ts';
 import { Progress, sizeText } from '../terminal/progress.ts';
 import { printable } from '../terminal/quoting.ts';
-import { isFailure, type MemberApi } from './member/cluster.ts';
-import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
+import type { MemberApi } from './member/cluster.ts';
+import { openCluster, withClusterFlags } from './member/flags.ts';
 import { databaseNumber, timeoutOption } from './options/arguments.ts';
 
 const READ_FOR_MS = 10_000;
@@ -26,7 +25,6 @@ interface Flags {
 export function register(program: Command): void {
   const command = program
     .command('memory')
-    .description('show which prefixes, types and keys take the memory')
     .argument('[prefix]', 'count only the keys with this prefix', '')
     .option('--db <number>', 'count only this database, 0 to 15', databaseNumber)
     .option('--largest', 'list only the largest keys')
@@ -35,8 +33,8 @@ export function register(program: Command): void {
     const { api, form } = await openCluster(command);
     // The table shows `app:` as `app:*`, so both mean the same.
     const survey = await readSurvey(api, encodeKey(encodeUtf8(prefix.replace(/\*$/, ''))), flags);
-    printAnswer(survey, (it) => memoryText(it, form, flags.largest === true));
-    if (isFailure(survey) || survey.covered === 1) return;
+    process.stdout.write(memoryText(survey, form, flags.largest === true));
+    if (survey.covered === 1) return;
     const sample = percentText(survey.covered, 1);
     note(`note: these are estimates from ${sample} of the keys; a longer --timeout reads more`);
   });
@@ -46,21 +44,18 @@ export function register(program: Command): void {
 export async function readSurvey(api: MemberApi, prefix: string, { db, timeout }: Flags) {
   const stopAt = performance.now() + timeout;
   const progress = new Progress();
-  let last: Survey | Failure | null = null;
-  const pageAt = async (cursor: string): Promise<UsagePage | null> => {
-    const path = `${MEMORY_PATH}?${queryOf({ db: db ?? null, prefix }, cursor)}`;
-    const page = await api.get<UsagePage>(path);
-    if (!isFailure(page)) return page;
-    last = page;
-    return null;
-  };
-  for await (const survey of surveys(pageAt)) {
-    last = survey;
-    if (performance.now() >= stopAt) break;
-    const { covered, total } = survey;
-    progress.show('reading keys', Math.round(covered * total.keys), total.keys);
+  const pageAt = (cursor: string): Promise<UsagePage> =>
+    api.get(`${MEMORY_PATH}?${queryOf({ db: db ?? null, prefix }, cursor)}`);
+  let last: Survey | null = null;
+  try {
+    for await (last of surveys(pageAt)) {
+      if (performance.now() >= stopAt) break;
+      const { covered, total } = last;
+      progress.show('reading keys', Math.round(covered * total.keys), total.keys);
+    }
+  } finally {
+    progress.erase();
   }
-  progress.erase();
   return last!;
 }
 

@@ -28,7 +28,6 @@ interface Flags extends ClusterFlags, Partial<Record<(typeof BOUND_NAMES)[number
 export function register(program: Command): void {
   const command = program
     .command('range')
-    .description('print keys and values in order; the prefix needs an index (kv index add)')
     .argument('<prefix>', 'the prefix of the keys to print')
     .option('--from <key>', 'print only this key and those that sort after it')
     .option('--after <key>', 'print only the keys that sort after this one')

@@ -40,7 +40,6 @@ interface Flags extends PlaceFlags, EntryFlags {
 export function register(program: Command): void {
   const command = program
     .command('recover')
-    .description('make a backup from the directories of stopped nodes')
     .argument(
       '<directories...>',
       "each node's data directory, or its --wal-dir; they are only read",

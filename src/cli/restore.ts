@@ -81,7 +81,6 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
 export function register(program: Command): void {
   const command = program
     .command('restore')
-    .description('fill an empty cluster from a backup, or bring back some keys')
     .argument('<place>', PLACE)
     .option(
       '--at <time>',
@@ -177,47 +176,34 @@ export function register(program: Command): void {
   withPlaceFlags(withAccess(withEntryFlags(command))).action((place: string, given: Flags) => {
     const { prefix } = given;
     const flags = prefix === undefined ? given : { ...given, match: `${escapePattern(prefix)}*` };
-    const { at, occurrence, match, db, toPrefix, toDb, overwrite, keepUsers, trustClock } = flags;
-    if (occurrence !== undefined && at === undefined)
-      command.error('error: --occurrence needs --at');
-    if (match === undefined && [overwrite, db, toPrefix, toDb].some((it) => it !== undefined)) {
-      command.error('error: --overwrite, --db, --to-prefix and --to-db need --match or --prefix');
-    }
-    if (match === undefined && flags.before !== undefined) {
-      command.error('error: --before needs --match or --prefix');
-    }
-    if ((flags.stopAtQueues || flags.allowJobLoss) && match === undefined) {
-      command.error('error: --stop-at-queues and --allow-job-loss need --match or --prefix');
-    }
-    if (toDb !== undefined && db === undefined) {
-      command.error('error: --to-db needs --db, because two databases may have the same key');
-    }
-    if (match !== undefined && (keepUsers || trustClock)) {
-      command.error(
-        'error: --keep-users and --trust-clock have no effect with --match or --prefix',
-      );
-    }
-    const misuse = etcdMisuseIn(flags);
+    const misuse = misuseIn(flags);
     if (misuse !== null) command.error(`error: ${misuse}`);
     const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
     return runAction((progress) => withWatchdog(() => restore(place, flags, http, progress)));
   });
 }
 
-function etcdMisuseIn({
-  etcd,
-  deleteNewer,
-  keepEtcdLeases,
-  match,
-  db,
-  before,
-}: Flags): string | null {
-  if (etcd && match === undefined) return '--etcd needs --match or --prefix';
-  if (deleteNewer && !etcd) return '--delete-newer needs --etcd';
+/** Returns the message for the first flag that lacks another, or that would have no effect. */
+function misuseIn(flags: Flags): string | null {
+  const { at, occurrence, before, db, toPrefix, toDb, overwrite, etcd } = flags;
+  if (occurrence !== undefined && at === undefined) return '--occurrence needs --at';
+  if (flags.match === undefined) {
+    if ([overwrite, db, toPrefix, toDb].some((it) => it !== undefined))
+      return '--overwrite, --db, --to-prefix and --to-db need --match or --prefix';
+    if (before !== undefined) return '--before needs --match or --prefix';
+    if (flags.stopAtQueues || flags.allowJobLoss)
+      return '--stop-at-queues and --allow-job-loss need --match or --prefix';
+    if (etcd) return '--etcd needs --match or --prefix';
+  } else if (toDb !== undefined && db === undefined) {
+    return '--to-db needs --db, because two databases may have the same key';
+  } else if (flags.keepUsers || flags.trustClock) {
+    return '--keep-users and --trust-clock have no effect with --match or --prefix';
+  }
+  if (flags.deleteNewer && !etcd) return '--delete-newer needs --etcd';
   if (etcd && before?.some(({ group }) => group !== 0))
     return 'with --etcd, --before takes one revision of etcd';
   const isOnlyRedis = !etcd && (db ?? before) !== undefined;
-  return keepEtcdLeases && isOnlyRedis
+  return flags.keepEtcdLeases && isOnlyRedis
     ? '--keep-etcd-leases has no effect on a restore of Redis keys'
     : null;
 }

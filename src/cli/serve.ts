@@ -36,11 +36,11 @@ import { COMMANDS, complete } from './client/help.ts';
 import { explainForeignFlags } from './configuration/foreign-flags.ts';
 import { firstUsersOf, PasswordFindings } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
-import { chooseImplementations } from './serve/implementations.ts';
 import { JOIN_REMEDY, joinProblem, leadsToCluster } from './serve/join-check.ts';
 import { joinLoginProblem, joinLoginsOf } from './serve/join-logins.ts';
 import {
   askedOf,
+  chooseImplementations,
   endpointsOf,
   exposureOf,
   listenerPortsOf,
@@ -48,7 +48,7 @@ import {
   warningsOf,
 } from './serve/node-config.ts';
 import { formationProblem } from './serve/settings.ts';
-import { ignoreSignals, SIGNAL_STATUS } from './serve/signals.ts';
+import { EXIT_SIGNALS, ignoreSignals, statusAfter } from './serve/signals.ts';
 import { openTls } from './serve/tls.ts';
 import { SERVICE, VERSION } from './version.ts';
 
@@ -246,20 +246,19 @@ interface StopSignals {
 
 /** Starts a graceful stop on the first signal. */
 function stopOnSignal(daemon: Daemon, log: DaemonLog): StopSignals {
-  const signals = ['SIGINT', 'SIGTERM'] as const;
   const { promise: forcedExit, resolve } = Promise.withResolvers<number>();
   let isAsked = false;
-  const stop = (signal: (typeof signals)[number]): void => {
+  const stop = (signal: NodeJS.Signals): void => {
     const withinMs = stretched(STOP_WITHIN_MS, daemon.node.state.config);
-    if (isAsked) resolve(SIGNAL_STATUS[signal]);
-    else setTimeout(() => resolve(SIGNAL_STATUS[signal]), withinMs).unref();
+    if (isAsked) resolve(statusAfter(signal));
+    else setTimeout(() => resolve(statusAfter(signal)), withinMs).unref();
     isAsked = true;
     log.info({ component: 'node', event: 'node.stopping', signal }, `stopping: ${signal}`);
     daemon.stop();
   };
-  for (const signal of signals) process.on(signal, stop);
+  for (const signal of EXIT_SIGNALS) process.on(signal, stop);
   const release = (): boolean => {
-    for (const signal of signals) process.off(signal, stop);
+    for (const signal of EXIT_SIGNALS) process.off(signal, stop);
     return isAsked;
   };
   return { forcedExit, release };

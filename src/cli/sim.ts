@@ -11,7 +11,6 @@ export const SIMULATOR = new URL('../../sim/cli/main.ts', import.meta.url);
 export function register(program: Command): void {
   program
     .command('sim')
-    .description('run the simulator; `kv sim --help` lists its flags')
     .argument('[args...]')
     .allowUnknownOption()
     .helpOption(false)

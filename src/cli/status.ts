@@ -86,7 +86,6 @@ export interface NodeStatus {
 export function register(program: Command): void {
   withNodeFlags(program.command('status'))
     .argument('[addresses...]', "the nodes' client addresses or HTTP addresses", moreAddresses)
-    .description("show each member's readiness, role, progress and release")
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption())
     .action(async (_, flags: StatusFlags, command: Command) => {

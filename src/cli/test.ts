@@ -13,7 +13,6 @@ import { SIMULATOR } from './sim.ts';
 export function register(program: Command): void {
   program
     .command('test')
-    .description('self-test of this installation (also: kv --test)')
     .option(
       '--seeds <count>',
       'how many simulated clusters to run',

@@ -17,9 +17,7 @@ const nodeId = integerWithin(1, NODE_ID_MAX);
 const folder = () => import('./tls/folder.ts');
 
 export function register(program: Command): void {
-  const command = program
-    .command('tls')
-    .description('make a certificate authority (CA), and issue or revoke certificates');
+  const command = program.command('tls');
   withFolder(command.command('init'))
     .description('make a certificate authority (CA), and a certificate for each node')
     .addOption(

@@ -53,7 +53,7 @@ interface Change {
 type Plan = (name: string, flags: Flags, account: Account) => Change | Promise<Change>;
 
 export function register(program: Command): void {
-  const user = program.command('user').description('manage users and their rights');
+  const user = program.command('user');
   const changing = (name: string, description: string, plan: Plan): Command =>
     user
       .command(name)
@@ -145,10 +145,7 @@ const revoke: Plan = (name, flags, account) => {
   return { rules, done: 'revoked the rights of', remarks };
 };
 
-async function withAdmin(
-  flags: Flags,
-  use: (admin: AdminConnections) => Promise<void>,
-): Promise<void> {
+async function openAdmin(flags: Flags): Promise<AdminConnections> {
   const { local, nodes, timeout } = flags;
   const { APEX_USER, APEX_PASSWORD_FILE, ...environment } = process.env;
   const access =
@@ -158,44 +155,39 @@ async function withAdmin(
           ...(await accessOf(flags, environment)),
           login: localLogin(local === true ? (ownNodeValue('wal-dir') ?? '.') : local),
         };
-  const admin = await AdminConnections.open(nodes, access, timeout);
-  try {
-    await use(admin);
-  } finally {
-    admin.close();
-  }
+  return await AdminConnections.open(nodes, access, timeout);
 }
 
-const list = (flags: Flags): Promise<void> =>
-  withAdmin(flags, async (admin) => {
-    const form = formOf(flags.output);
-    exitOnClosedStdout();
-    const accounts = await readAccounts(admin);
-    process.stdout.write(accountsText(accounts, form));
-    const { isEnabled, isOpen, etcdAuth } = accounts.get(DEFAULT_USER)!;
-    if (isEnabled && isOpen && etcdAuth === 'on') process.stderr.write(CLOSED_BY_ETCD);
-  });
+async function list(flags: Flags): Promise<void> {
+  using admin = await openAdmin(flags);
+  const form = formOf(flags.output);
+  exitOnClosedStdout();
+  const accounts = await readAccounts(admin);
+  process.stdout.write(accountsText(accounts, form));
+  const { isEnabled, isOpen, etcdAuth } = accounts.get(DEFAULT_USER)!;
+  if (isEnabled && isOpen && etcdAuth === 'on') process.stderr.write(CLOSED_BY_ETCD);
+}
 
-const change = (name: string, flags: Flags, plan: Plan): Promise<void> =>
-  withAdmin(flags, async (admin) => {
-    const accounts = await readAccounts(admin);
-    if (accounts.has(name) === (plan === add)) refuse(name, accounts);
-    const planned = await plan(name, flags, accounts.get(name)!);
-    const { rules, done, password, remarks = '' } = planned;
-    if (plan !== add) keepLastAdmin(accounts, name, rules);
-    if (flags.force !== true && plan !== add) await guard(admin, accounts, name, rules);
-    const words = rules === null ? ['DELUSER', name] : ['SETUSER', name, ...rules];
-    const late = await admin.change(['ACL', ...words]);
-    if (flags.generate === true) process.stdout.write(`${password}\n`);
-    const out = flags.generate === true ? process.stderr : process.stdout;
-    out.write(`${done} user ${name}\n${withTarget(remarks)}`);
-    if (planned.endsLogins === true) await endLogins(admin, name);
-    // The local secret opens only one node.
-    const unasked = flags.local === undefined ? admin.missing : [];
-    for (const node of unasked) process.stderr.write(`note: could not ask ${node}\n`);
-    for (const node of late) process.stderr.write(`${node} has not applied the change yet\n`);
-    if (late.length > 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
-  });
+async function change(name: string, flags: Flags, plan: Plan): Promise<void> {
+  using admin = await openAdmin(flags);
+  const accounts = await readAccounts(admin);
+  if (accounts.has(name) === (plan === add)) refuse(name, accounts);
+  const planned = await plan(name, flags, accounts.get(name)!);
+  const { rules, done, password, remarks = '' } = planned;
+  if (plan !== add) keepLastAdmin(accounts, name, rules);
+  if (flags.force !== true && plan !== add) await guard(admin, accounts, name, rules);
+  const words = rules === null ? ['DELUSER', name] : ['SETUSER', name, ...rules];
+  const late = await admin.change(['ACL', ...words]);
+  if (flags.generate === true) process.stdout.write(`${password}\n`);
+  const out = flags.generate === true ? process.stderr : process.stdout;
+  out.write(`${done} user ${name}\n${withTarget(remarks)}`);
+  if (planned.endsLogins === true) await endLogins(admin, name);
+  // The local secret opens only one node.
+  const unasked = flags.local === undefined ? admin.missing : [];
+  for (const node of unasked) process.stderr.write(`note: could not ask ${node}\n`);
+  for (const node of late) process.stderr.write(`${node} has not applied the change yet\n`);
+  if (late.length > 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
+}
 
 async function endLogins(admin: AdminConnections, name: string): Promise<void> {
   await admin.call(['CLIENT', 'KILL', 'USER', name], { isRepeatable: true }).catch((error) => {

@@ -1,6 +1,6 @@
 /** `kv watch KEY` and `kv watch --prefix PREFIX`: prints changes as they happen. */
+
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import type { Command } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import type { Change } from '../core/protocol/resp/watch-pushes.ts';
@@ -14,11 +14,11 @@ import {
   textParser,
   timeoutOption,
 } from './options/arguments.ts';
+import { EXIT_SIGNALS, statusAfter } from './serve/signals.ts';
 import { jsonLine, textLines } from './watch/lines.ts';
 import { Watcher } from './watch/watcher.ts';
 
 const TIMEOUT_MS = 30_000;
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 interface WatchFlags extends ClusterFlags {
   readonly prefix?: string;
@@ -35,7 +35,6 @@ const cursor = textParser('a cursor such as 3f9c2a71:1042, or a revision', isCur
 export function register(program: Command): void {
   const command = program
     .command('watch')
-    .description('print every change of a key, or of the keys with a prefix')
     .argument('[key]', 'the key to watch')
     .option('--prefix <prefix>', 'watch all keys that start with this; "" is every key')
     .option('--after <cursor>', 'begin after this cursor or revision (default: now)', cursor)
@@ -81,10 +80,10 @@ async function watch(key: string | undefined, flags: WatchFlags): Promise<number
     },
     { signal, note, print },
   );
-  const abort = (name: NodeJS.Signals): void => stop.abort(128 + constants.signals[name]);
-  for (const name of SIGNALS) process.once(name, abort);
+  const abort = (name: NodeJS.Signals): void => stop.abort(statusAfter(name));
+  for (const name of EXIT_SIGNALS) process.once(name, abort);
   const end = await follower.run();
-  for (const name of SIGNALS) process.off(name, abort);
+  for (const name of EXIT_SIGNALS) process.off(name, abort);
   const isLost = end?.code === 'COMPACTED' || end?.code === 'BAD_CURSOR';
   if (follower.cursor !== null && !isLost) note(`to go on from here: --after ${follower.cursor}`);
   return end === null ? signal.reason : printFailure(end);

@@ -11,13 +11,13 @@ const PORT_MAX = 65_535;
 
 /** Returns the addresses in order, without duplicates, or an error message. */
 export function parseAddresses(text: string): readonly Address[] | string {
-  const addresses: Address[] = [];
+  const addresses = new Map<string, Address>();
   for (const part of text.split(',').map((one) => one.trim())) {
     const address = parseAddress(part);
     if (address === null) return `"${part}" is not HOST:PORT`;
-    if (!addresses.some((known) => isSame(known, address))) addresses.push(address);
+    addresses.set(addressText(address), address);
   }
-  return addresses;
+  return [...addresses.values()];
 }
 
 function parseAddress(text: string): Address | null {
@@ -27,13 +27,12 @@ function parseAddress(text: string): Address | null {
   return port >= 1 && port <= PORT_MAX ? { host: match[1] ?? match[2]!, port } : null;
 }
 
-function isSame(left: Address, right: Address): boolean {
-  return left.host === right.host && left.port === right.port;
-}
-
 export function addressText({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 export const isLoopback = (host: string): boolean =>
   isIP(host) === 4 ? host.startsWith('127.') : host === '::1' || host === 'localhost';
+
+/** Whether a server that listens there is reached at all addresses of its machine. */
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';

@@ -1,14 +1,9 @@
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
+import { attempt } from '../base/attempt.ts';
 
 /** A user with neither HOME nor a passwd entry gets the root folder, as from a container runtime. */
-export function homeFolder(): string {
-  try {
-    return homedir();
-  } catch {
-    return '/';
-  }
-}
+export const homeFolder = (): string => attempt(homedir) ?? '/';
 
 /** The folder for what `kv` keeps between its runs. XDG says to ignore a relative path. */
 export function stateFolder(environment: NodeJS.ProcessEnv = process.env): string {

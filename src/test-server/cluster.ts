@@ -4,6 +4,7 @@
  * Each event from outside is one synchronous step: the clock catches up, the event takes effect, all
  * requests that can run do so, and the output is written.
  */
+import { type Duplex, duplexPair } from 'node:stream';
 import type { Failure } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import { runControl } from './controls.ts';
@@ -55,6 +56,15 @@ export class Cluster {
       // A request that is held back is already on its way, so it still arrives.
       .on('close', () => on(() => (relay.isHeld ? relay.endInput() : relay.close())));
     if (first !== null) on(() => relay.receive(first));
+  }
+
+  /** Connects a client inside the process, which meets faults like any other. Returns its end. */
+  openLocal(options: Omit<RelayOptions, 'stream'>): Duplex {
+    const [near, far] = duplexPair();
+    near.on('close', () => far.destroy()).on('end', () => near.destroy());
+    far.on('close', () => near.destroy());
+    this.attach({ ...options, stream: far });
+    return near;
   }
 
   control(words: readonly string[]): string | Failure {

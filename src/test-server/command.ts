@@ -37,7 +37,6 @@ export function register(program: Command): void {
   const clock = new Option('--clock <mode>', 'whether time passes by itself');
   program
     .command('test-server')
-    .description('run a simulated cluster for tests, with time travel and faults on demand')
     .argument(
       '[command...]',
       'after --: the command of a test suite, which runs once for each seed',

@@ -3,10 +3,12 @@
  *
  * Each returns when its effect is complete. docs/develop/testing.md describes them.
  */
+
 import { parseSeed } from '../../sim/world/streams.ts';
-import { type ErrorCode, type Failure, failure } from '../base/errors.ts';
+import { type Failure, failure } from '../base/errors.ts';
 import { parseDuration } from '../base/quantities.ts';
 import type { NodeId } from '../base/units.ts';
+import { CommandError } from '../client/access.ts';
 import { durationText } from './durations.ts';
 import { FAULT_KINDS, type Fault, ORDERS_MAX, parseKinds } from './faults.ts';
 import { CLOCK_MODES, type ClockMode, HostClock } from './host-clock.ts';
@@ -24,15 +26,6 @@ interface Row {
   /** It takes all its words before it changes anything. Without a text, the answer is the status. */
   // biome-ignore lint/suspicious/noConfusingVoidType: most controls return nothing
   readonly act: (words: Words, cluster: Controlled) => string | void;
-}
-
-class Refusal extends Error {
-  readonly code: ErrorCode;
-
-  constructor(code: ErrorCode, detail: string) {
-    super(detail);
-    this.code = code;
-  }
 }
 
 interface Kind<Value> {
@@ -75,7 +68,7 @@ class Words {
   take<Value>({ expected, parse }: Kind<Value>): Value {
     const word = this.#rest.shift();
     const value = word === undefined ? null : parse(word);
-    if (value === null) throw new Refusal('MALFORMED', `expected ${expected}`);
+    if (value === null) throw new CommandError('MALFORMED', `expected ${expected}`);
     return value;
   }
 
@@ -85,7 +78,8 @@ class Words {
     while (!this.isEmpty) {
       const word = this.#rest.shift()!;
       const name = word.toLowerCase() as keyof Values;
-      if (!Object.hasOwn(kinds, name)) throw new Refusal('MALFORMED', `unexpected word ${word}`);
+      if (!Object.hasOwn(kinds, name))
+        throw new CommandError('MALFORMED', `unexpected word ${word}`);
       values[name] = this.take(kinds[name]);
     }
     return values;
@@ -108,7 +102,7 @@ function nodeOf(words: Words, { nodes }: Run): NodeId {
   const parse = (text: string) => nodes.ids.find((id) => `${id}` === text) ?? null;
   const kind = { expected: `a node from 1 to ${nodes.ids.length}`, parse };
   const id = words.isEmpty ? nodes.leader() : words.only(kind);
-  if (id === null) throw new Refusal('NO_LEADER', 'no node leads, so name one');
+  if (id === null) throw new CommandError('NO_LEADER', 'no node leads, so name one');
   return id;
 }
 
@@ -127,7 +121,7 @@ const ordering = (faultOf: (words: Words) => Fault, syntax = ''): Row => ({
     const fault = faultOf(words);
     const { on = null, times = 1 } = words.options({ on: TEXT, times: TIMES });
     if (faults.orders.length === ORDERS_MAX) {
-      throw new Refusal('OVERLOADED', `${ORDERS_MAX} faults wait for their commands`);
+      throw new CommandError('OVERLOADED', `${ORDERS_MAX} faults wait for their commands`);
     }
     faults.orders.push({ fault, on, times });
   },
@@ -175,7 +169,8 @@ export const CONTROLS: Readonly<Record<string, Row>> = {
     syntax: '[node]',
     act(words, { run }) {
       const id = nodeOf(words, run);
-      if (run.nodes.ids.length === 1) throw new Refusal('MALFORMED', 'a lone node has no peers');
+      if (run.nodes.ids.length === 1)
+        throw new CommandError('MALFORMED', 'a lone node has no peers');
       run.story.tell(`node ${id} is cut off from the other nodes`);
       run.nodes.isolate(id);
       run.nodes.recover();
@@ -227,7 +222,7 @@ export function runControl(cluster: Controlled, words: readonly string[]): strin
   try {
     return act(new Words(words.slice(1)), cluster) ?? JSON.stringify(cluster.status());
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    return failure(error.code, `${error.message}: TEST ${name.toUpperCase()} ${syntax}`.trim());
+    if (!(error instanceof CommandError)) throw error;
+    return failure(error.code, `${error.detail}: TEST ${name.toUpperCase()} ${syntax}`.trim());
   }
 }

@@ -13,7 +13,6 @@ import { readWhole } from '../client/http-request.ts';
 import { type Answer, COMMON_HEADERS, json, refusal, text } from '../operator/http/answer.ts';
 import { isOtherOrigin, whyNotLocal } from '../operator/http/origins.ts';
 import type { Cluster } from './cluster.ts';
-import { openLocal } from './local-streams.ts';
 import type { NodeApis } from './node-api.ts';
 
 const CONTROL_PATH = /^\/test(\/|$)/;
@@ -88,7 +87,7 @@ export class HttpFront {
     const { 'transfer-encoding': _, expect: __, ...rest } = request.headers;
     const { socket, method, url: path } = request;
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
-    const stream = openLocal(this.#cluster, { node, address, user: null });
+    const stream = this.#cluster.openLocal({ node, address, user: null });
     response.on('close', () => stream.destroy());
     const headers = { ...rest, 'content-length': Buffer.byteLength(body) };
     http

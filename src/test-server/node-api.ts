@@ -20,7 +20,6 @@ import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
 import { NO_PROBLEMS } from '../runtime/peers/diagnosis.ts';
 import type { Cluster } from './cluster.ts';
-import { openLocal } from './local-streams.ts';
 import { hashOf } from './passwords.ts';
 
 /** These routes read or describe a node's files. */
@@ -104,7 +103,7 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
       arePeersProtected: () => true,
       membersWithKey: () => [],
     }),
-    openLocal: (user) => openLocal(cluster, { node: id, address: HTTP_ADDRESS, user }),
+    openLocal: (user) => cluster.openLocal({ node: id, address: HTTP_ADDRESS, user }),
     ask: (request) =>
       cluster.step(() => nodes.world.process(id).accept({ kind: 'admin', request })),
   };

@@ -2,6 +2,7 @@
  * One life of the cluster, from a start or reset to the next: it takes each request to a node, through
  * the fault that it meets, and tells the story.
  */
+
 import type { Failure as NodeFailure } from '../../sim/world/faults.ts';
 import type { NodeId } from '../base/units.ts';
 import { lastIndex } from '../core/raft/log.ts';
@@ -12,7 +13,7 @@ import { durationText } from './durations.ts';
 import { type Fault, type FaultKind, Faults } from './faults.ts';
 import { type ClockMode, HostClock, realMs } from './host-clock.ts';
 import { Locks } from './locks.ts';
-import { Nodes } from './nodes.ts';
+import { Nodes, type NodesOptions } from './nodes.ts';
 import type { Relay } from './relay.ts';
 import { Story, wordText } from './story.ts';
 import { SLOW_SPAN_MS_MAX, travel } from './time-travel.ts';
@@ -24,11 +25,8 @@ const DOUBT_MS = DOUBT_TIMEOUTS * NODE_DEFAULTS.requestTimeoutMs;
 const STALL_COMMANDS = 8;
 const STALL_REAL_MS = 250;
 
-export interface RunOptions {
-  readonly seed: string;
-  readonly nodes: number;
-  readonly groups: number;
-  readonly spreadPrefixes: string;
+export interface RunOptions
+  extends Pick<NodesOptions, 'seed' | 'nodes' | 'groups' | 'spreadPrefixes'> {
   readonly clock: ClockMode;
   readonly faults: readonly FaultKind[];
 }
@@ -60,16 +58,13 @@ export class Run {
   #commands = 0;
 
   constructor(options: RunOptions, address: string) {
-    const { seed, nodes, groups, spreadPrefixes, faults } = options;
+    const { seed, nodes, faults } = options;
     this.options = options;
     this.clock = new HostClock(options.clock);
     const title = `seed ${seed}, nodes ${nodes}, faults ${faults.join() || 'none'}`;
     this.story = new Story(title, () => this.nodes.nowMs - (this.#startMs ?? this.nodes.nowMs));
     this.nodes = new Nodes({
-      seed,
-      nodes,
-      groups,
-      spreadPrefixes,
+      ...options,
       address,
       startMs: this.clock.startMs,
       onTick: () => this.#noteLeader(),

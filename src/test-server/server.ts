@@ -1,15 +1,15 @@
 /** The test server's ports. A connection's first bytes say which protocol it speaks. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import { type Failure, failure } from '../base/errors.ts';
 import { type NodeId, nodeId } from '../base/units.ts';
-import { type Address, addressText, isLoopback } from '../client/address.ts';
+import { type Address, addressText, isLoopback, isWildcard } from '../client/address.ts';
 import { Cluster } from './cluster.ts';
 import type { HttpFront } from './http.ts';
 import type { RunOptions } from './run.ts';
 
 const LOOPBACK = '127.0.0.1';
-const WILDCARDS = ['0.0.0.0', '::'];
 const HTTP_LINE = /^[A-Z]+ \/\S* HTTP\/1\.[01]\r$/;
 const LINE_BYTES_MAX = 16 * 1024;
 
@@ -54,7 +54,7 @@ export class TestServer {
   private constructor(options: ServerOptions, listeners: readonly net.Server[]) {
     const ports = listeners.map((listener) => (listener.address() as net.AddressInfo).port);
     const bound = (listeners[0]!.address() as net.AddressInfo).address;
-    const local = { host: WILDCARDS.includes(bound) ? LOOPBACK : bound, port: ports[0]! };
+    const local = { host: isWildcard(bound) ? LOOPBACK : bound, port: ports[0]! };
     const { advertise = local } = options;
     this.port = local.port;
     this.address = addressText(local);

@@ -31,14 +31,18 @@ async function run(...args: string[]) {
   return { status, printed, isLoaded };
 }
 
-test('each row of the table has the usage and the summary that its command registers', async () => {
+test('each row of the table has the usage that its command registers', async () => {
   const program = newProgram(await Promise.all(ROWS.map((row) => row.load())));
   const help = program.createHelp();
   const registered = help
     .visibleCommands(program)
     .slice(0, -1)
-    .map((command) => [help.subcommandTerm(command), help.subcommandDescription(command)]);
-  expect(ROWS.map(({ usage, summary }) => [usage, summary])).toEqual(registered);
+    .map((command) => help.subcommandTerm(command));
+  expect(ROWS.map(({ usage }) => usage)).toEqual(registered);
+  const described = program.commands.filter((command) => command.description() !== '');
+  expect(described.map((it) => [it.name(), it.description()])).toEqual([
+    ['serve', ROWS[0]!.summary],
+  ]);
 });
 
 test.each([
@@ -50,6 +54,10 @@ test.each([
 ])('kv %j loads no command', async (args, status, printed) => {
   const expected = { status, printed: expect.stringMatching(printed), isLoaded: false };
   expect(await run(...args)).toEqual(expected);
+});
+
+test('kv COMMAND --help shows the summary of its row', async () => {
+  expect((await run('probe', '--help')).printed).toContain('the summary');
 });
 
 test('kv help COMMAND loads the command, and shows its flags', async () => {

@@ -15,7 +15,6 @@ import { escapeControls } from '../../terminal/quoting.ts';
 import { type Moment, parseMoment, timeText } from '../../terminal/time.ts';
 import { ALLOW_FLAG } from '../../transfer/safety/complete-source.ts';
 import { parserOf } from '../options/arguments.ts';
-import { SIGNAL_STATUS } from '../serve/signals.ts';
 
 export const PLACE = 'a file, a folder or s3://BUCKET/PREFIX';
 const S3_HEADING = 'S3:';
@@ -147,13 +146,4 @@ export function writtenText(path: string, { manifest, bytes, standby }: Written)
   const lack = incomplete === undefined ? standby : `incomplete, because ${incomplete}`;
   const content = `${countText(keysIn(manifest), 'key')} as of ${timeText(timeOfFull(manifest))}`;
   return `${path}: ${content}, ${sizeText(bytes)}${lack === null ? '' : `; ${lack}`}`;
-}
-
-/** The first signal aborts, so that a partial file is removed. The second ends the process. */
-export function stopSignal(): AbortSignal {
-  const stop = new AbortController();
-  for (const [signal, status] of Object.entries(SIGNAL_STATUS)) {
-    process.on(signal, () => (stop.signal.aborted ? process.exit(status) : stop.abort(status)));
-  }
-  return stop.signal;
 }

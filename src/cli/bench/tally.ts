@@ -3,12 +3,9 @@ import { Histogram, type HistogramCopy } from './histogram.ts';
 import { OPERATIONS } from './plan.ts';
 
 /** A tally's fields, which is what another thread receives. */
-export interface TallyCopy {
+export type TallyCopy = Pick<Tally, 'misses' | 'errors' | 'reasons'> & {
   readonly latencies: readonly HistogramCopy[];
-  readonly misses: readonly number[];
-  readonly errors: readonly number[];
-  readonly reasons: ReadonlyMap<string, number>;
-}
+};
 
 /** Arrays are indexed like OPERATIONS. */
 export class Tally {

@@ -4,8 +4,10 @@
  * Only its owner can read the file, because it contains values. Lines that begin with a space or
  * may hold a password are not saved. Read and write errors are ignored: the history is only a convenience.
  */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { secretCommandOf } from '../../client/command-text.ts';
 import { stateFolder } from '../../terminal/home.ts';
 
@@ -16,11 +18,8 @@ export const historyFile = (environment: NodeJS.ProcessEnv = process.env): strin
   join(stateFolder(environment), 'history');
 
 export function loadHistory(file: string): string[] {
-  try {
-    return readFileSync(file, 'utf8').split('\n').filter(isKept).slice(0, HISTORY_LINES_MAX);
-  } catch {
-    return [];
-  }
+  const text = attempt(() => readFileSync(file, 'utf8')) ?? '';
+  return text.split('\n').filter(isKept).slice(0, HISTORY_LINES_MAX);
 }
 
 export function saveHistory(file: string, lines: readonly string[]): void {

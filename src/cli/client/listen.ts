@@ -1,10 +1,18 @@
 /** Runs a command of the shell, and prints a subscription's messages as they come. */
-import { once } from 'node:events';
-import { constants } from 'node:os';
-import type { Parsed } from './grammar.ts';
-import type { Shell } from './shell.ts';
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+import { once } from 'node:events';
+import { EXIT_SIGNALS, statusAfter } from '../serve/signals.ts';
+import type { ValueSource } from './arguments.ts';
+import type { Parsed } from './grammar.ts';
+import type { Interpreter } from './interpreter.ts';
+import type { Printer } from './printer.ts';
+
+/** What the prompt, a script and a single command each need to parse, run and print. */
+export interface Shell {
+  readonly source: ValueSource;
+  readonly interpreter: Interpreter;
+  readonly printer: Printer;
+}
 
 /** Whether the command may run until the user stops it. */
 export const isEndless = ({ action }: Parsed): boolean =>
@@ -36,9 +44,9 @@ export async function runAndPrint(
  */
 export async function listenUntilSignal(parsed: Parsed, shell: Shell): Promise<number | null> {
   const stop = new AbortController();
-  const abort = (name: NodeJS.Signals): void => stop.abort(128 + constants.signals[name]);
-  for (const name of SIGNALS) process.once(name, abort);
+  const abort = (name: NodeJS.Signals): void => stop.abort(statusAfter(name));
+  for (const name of EXIT_SIGNALS) process.once(name, abort);
   await runAndPrint(parsed, shell, stop.signal);
-  for (const name of SIGNALS) process.off(name, abort);
+  for (const name of EXIT_SIGNALS) process.off(name, abort);
   return stop.signal.reason ?? null;
 }

@@ -1,4 +1,5 @@
 /** The interactive prompt, with history and completion. */
+
 import { on } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
@@ -8,9 +9,8 @@ import { VERSION } from '../version.ts';
 import type { Parsed } from './grammar.ts';
 import { complete } from './help.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history.ts';
-import { isEndless, runAndPrint } from './listen.ts';
+import { isEndless, runAndPrint, type Shell } from './listen.ts';
 import { Multiline } from './multiline.ts';
-import type { Shell } from './shell.ts';
 
 /** Reading from the terminal pauses when this many commands are queued. */
 const TYPED_AHEAD_MAX = 1024;

@@ -6,12 +6,12 @@
  * 3. Only a Lua script may span lines. A subscription runs until a signal ends the process.
  * 4. A failed command does not stop the ones after it; the first failure is the exit status.
  */
+
 import type { Readable } from 'node:stream';
 import { malformed } from './grammar.ts';
 import { hasCommandAfterCr, linesOf } from './lines.ts';
-import { isEndless, listenUntilSignal } from './listen.ts';
+import { isEndless, listenUntilSignal, type Shell } from './listen.ts';
 import { ScriptLines } from './script-lines.ts';
-import type { Shell } from './shell.ts';
 
 const PIPELINE_MAX = 64;
 const WRONG_DATABASE = 'the script stops here, because it would go on in another database';

@@ -1,4 +1,5 @@
 /** The prompt, the script and the console, each against a real node. */
+
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
@@ -12,10 +13,10 @@ import { Console } from './console.ts';
 import { COMMANDS } from './help.ts';
 import { historyFile, loadHistory, saveHistory } from './history.ts';
 import { Interpreter } from './interpreter.ts';
+import type { Shell } from './listen.ts';
 import { type Form, Printer } from './printer.ts';
 import { runRepl } from './repl.ts';
 import { runScript } from './script.ts';
-import type { Shell } from './shell.ts';
 import { firstDifference, TRANSCRIPT_COMMANDS } from './testing/transcript.ts';
 
 const stage = stageOfAll(1);

@@ -2,6 +2,7 @@
  * `kv config check FILE`: prints what a node would start with, and where each value comes from.
  * It reads certificates and passwords as a node does, but opens no port and no data directory.
  */
+
 import type { Command, Option } from 'commander';
 import type { Failure } from '../../base/errors.ts';
 import { exactSizeText } from '../../base/quantities.ts';
@@ -20,8 +21,7 @@ import {
 } from '../../terminal/output.ts';
 import { firstUsersOf, PasswordFindings } from '../serve/admin.ts';
 import { readServeFlags, type ServeFlags, serveOptions } from '../serve/flags.ts';
-import { chooseImplementations } from '../serve/implementations.ts';
-import { exposureOf, warningsOf } from '../serve/node-config.ts';
+import { chooseImplementations, exposureOf, warningsOf } from '../serve/node-config.ts';
 import { formationProblem } from '../serve/settings.ts';
 import { openTls } from '../serve/tls.ts';
 import { PASSWORD_VARIABLE, variableOf } from './variables.ts';

@@ -2,7 +2,7 @@
 
 import type { Option } from 'commander';
 import { exactSizeText, parseSize } from '../../base/quantities.ts';
-import { addressText, isLoopback } from '../../client/address.ts';
+import { addressText, isLoopback, isWildcard } from '../../client/address.ts';
 import type { NumberKind } from '../../core/setting-kinds.ts';
 import { SETTING_ROWS, settingText } from '../../core/setting-table.ts';
 import { checkQuota } from '../../core/settings.ts';
@@ -199,8 +199,6 @@ function translatePeerAddress(to: Translation, client: Endpoint, peer: Endpoint)
     );
   }
 }
-
-const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
 function translateTls(to: Translation): void {
   const urls = to.find('listen-client-urls');

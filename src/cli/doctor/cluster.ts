@@ -1,8 +1,7 @@
 /** `kv doctor`: asks one node for the examinations of all members, and compares them. */
 
-import { type Failure, failure } from '../../base/errors.ts';
 import { fieldsIn } from '../../base/json.ts';
-import { type Access, asFailure, isDenial } from '../../client/access.ts';
+import { type Access, asFailure, CommandError, isDenial } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpGet } from '../../client/http.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
@@ -27,7 +26,7 @@ export async function examineCluster(
   nodes: readonly Address[],
   access: Access,
   timeoutMs: number,
-): Promise<ClusterExamination | Failure> {
+): Promise<ClusterExamination> {
   try {
     return await new HttpCaller(nodes, { access, timeoutMs, staysAtGiven: true }).call({
       path: DOCTOR_PATH,
@@ -40,7 +39,7 @@ export async function examineCluster(
     });
   } catch (error) {
     const { code, detail } = asFailure(error);
-    return failure(isDenial(code) ? code : 'UNAVAILABLE', detail);
+    throw new CommandError(isDenial(code) ? code : 'UNAVAILABLE', detail);
   }
 }
 

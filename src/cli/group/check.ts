@@ -2,10 +2,11 @@
  * `kv group check`: watches a cluster of one group for requests that several groups would refuse, and
  * proposes the prefixes to spread.
  */
+
 import type { Command } from 'commander';
 import { EXIT } from '../../base/exit.ts';
 import { exactDurationText, parseDuration } from '../../base/quantities.ts';
-import { type Access, isDenial } from '../../client/access.ts';
+import { type Access, asFailure, isDenial } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { httpAddressOf } from '../../client/http.ts';
 import { codeOf } from '../../client/refusals.ts';
@@ -121,7 +122,7 @@ async function check(flags: Flags, progress: Progress): Promise<number> {
 /** The check itself needs no HTTP, so it goes on without the sizes. */
 async function surveyOf({ http, nodes }: Flags, access: Access, progress: Progress) {
   const api = new MemberApi(http ?? nodes.flatMap((it) => httpAddressOf(it) ?? []), access);
-  const survey = await readSurvey(api, '', { timeout: SURVEY_MS });
+  const survey = await readSurvey(api, '', { timeout: SURVEY_MS }).catch(asFailure);
   if (!isFailure(survey)) return survey;
   progress.say(`note: no prefixes are proposed, because their sizes are unknown: ${survey.detail}`);
   return null;

@@ -1,8 +1,8 @@
 /** `kv import` with an append-only file, or with a folder of them. */
+
 import { type FileHandle, open } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
-import type { Address } from '../../client/address.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { AofFile } from '../../transfer/aof/aof-file.ts';
 import { AofImport } from '../../transfer/aof/from-aof.ts';
@@ -10,23 +10,10 @@ import { readManifest } from '../../transfer/aof/manifest.ts';
 import { usage } from '../../transfer/failure.ts';
 import { refusing } from '../../transfer/files/input-file.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
-
-export interface FileFlags {
-  readonly to: readonly Address[];
-  readonly nodes?: readonly Address[];
-  readonly db?: number;
-  readonly match: string;
-  readonly encoding?: string;
-  readonly dryRun?: true;
-  readonly allowOpenCopy?: true;
-  readonly skipHashCheck?: true;
-  readonly keepRevision?: true;
-  readonly skipCutTail?: true;
-  readonly timeout: number;
-}
+import type { ImportFlags } from './live.ts';
 
 export interface FileJob {
-  readonly flags: FileFlags;
+  readonly flags: ImportFlags;
   readonly access: Access;
   readonly progress: Progress;
 }
@@ -59,9 +46,7 @@ export async function fromAof(opened: readonly Opened[], job: FileJob): Promise<
     files.push(await AofFile.of(path, handle, progress).catch(refusing(path, 'byte')));
   }
   const copy = new AofImport(files, progress);
-  const fence = flags.dryRun
-    ? null
-    : await Fence.openFor('redis', flags.nodes ?? flags.to, flags.timeout, access);
+  const fence = flags.dryRun ? null : await Fence.openFor('redis', flags.to, flags.timeout, access);
   try {
     await copy.check(flags.skipCutTail === true);
     if (fence !== null) await copy.write(fence);

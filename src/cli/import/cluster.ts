@@ -12,30 +12,19 @@ import { throwOfSource } from '../../backup/standby/source-flags.ts';
 import { cutOverFrom, promote, reopen, reopenForced } from '../../backup/standby/switch-over.ts';
 import { EXIT } from '../../base/exit.ts';
 import { isDenial } from '../../client/access.ts';
-import { type Address, addressText, parseAddresses } from '../../client/address.ts';
+import { addressText, parseAddresses } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
-import { CopyGuard } from '../../transfer/safety/open-copy.ts';
+import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { namesOf } from '../../transfer/switch-over/advice.ts';
-import { type AccessFlags, accessOf, unreadAccessOf } from '../options/access-flags.ts';
-import { compare, type LiveFlags, openedText, type Step, stepOf } from './live.ts';
-import type { TlsFlags } from './tls.ts';
+import { accessOf, unreadAccessOf } from '../options/access-flags.ts';
+import { type ClusterFlags, compare, guardOf, openedText, type Step, stepOf } from './live.ts';
 
 export const CLUSTER_URL_FORM = 'apex://[USER@]HOST:PORT[,…], or apexs:// for TLS';
-
-export interface ClusterFlags extends TlsFlags, LiveFlags, Omit<AccessFlags, 'tls'> {
-  readonly to: readonly Address[];
-  readonly nodes?: readonly Address[];
-  readonly http?: readonly Address[];
-  readonly toTls?: true;
-  readonly timeout: number;
-  /** `kv standby` sets it, because a service may start its importer at any time. */
-  readonly sparesSuccessor?: boolean;
-}
 
 export async function fromCluster(url: string, flags: ClusterFlags, progress: Progress) {
   const step = stepOf(flags, url);
@@ -46,7 +35,7 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
   }
   const from = await sourceOf(url, flags);
   const [isForced, sparesSuccessor] = [flags.force === true, flags.sparesSuccessor === true];
-  const to = flags.nodes ?? flags.to;
+  const { to } = flags;
   if (step === 'reopen' && isForced) {
     const old = await Fence.open(from.nodes, from.timeoutMs, from.access, from.http).catch(
       throwOfSource,
@@ -58,8 +47,7 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
   }
   const access = await accessOf({ ...flags, tls: flags.toTls });
   const connection = new ClusterConnection(to, flags.timeout, access);
-  const target = { nodes: to, access, timeoutMs: flags.timeout };
-  const guard = new CopyGuard(target, flags.allowOpenCopy === true, progress);
+  const guard = guardOf(flags, access, progress);
   let fence: Fence | null = null;
   try {
     await connection.open('--to');

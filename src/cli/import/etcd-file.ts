@@ -1,4 +1,5 @@
 /** `kv import FILE` with etcd's snapshot file (docs/migrate/files.md). */
+
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
@@ -11,11 +12,12 @@ import { usage } from '../../transfer/failure.ts';
 import { Content } from '../../transfer/files/content.ts';
 import { copyOf, refusing } from '../../transfer/files/input-file.ts';
 import { closedIn } from '../../transfer/safety/exposure.ts';
-import type { FileFlags, FileJob } from './aof.ts';
-import { guardOf, openTarget } from './etcd.ts';
+import type { FileJob } from './aof.ts';
+import { openTarget } from './etcd.ts';
+import { guardOf, type ImportFlags } from './live.ts';
 
 /** Call it when the source is not etcd's snapshot file. */
-export function refuseSnapshotFlags({ skipHashCheck, keepRevision }: FileFlags): void {
+export function refuseSnapshotFlags({ skipHashCheck, keepRevision }: ImportFlags): void {
   const flag = skipHashCheck ? '--skip-hash-check' : keepRevision && '--keep-revision';
   if (flag) throw usage(`${flag} is only for etcd's snapshot file.`);
 }

@@ -16,26 +16,25 @@ import { usage } from '../../transfer/failure.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { follow } from '../../transfer/follow/loop.ts';
 import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
-import { CopyGuard } from '../../transfer/safety/open-copy.ts';
+import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { type SourceWatch, visitEtcd, watchOf } from '../../transfer/safety/secured-sources.ts';
-import { type AccessFlags, accessOf } from '../options/access-flags.ts';
-import type { FileFlags } from './aof.ts';
+import { accessOf } from '../options/access-flags.ts';
 import {
   compare,
-  type LiveFlags,
+  guardOf,
+  type ImportFlags,
   reportCheck,
   reportOpened,
   stepOf,
-  type TargetFlags,
   untilCutOver,
 } from './live.ts';
-import { handshakesOf, type TlsFlags, tlsOptionsOf } from './tls.ts';
+import { handshakesOf, tlsOptionsOf } from './tls.ts';
 
-interface Flags extends TargetFlags, TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
-  readonly toTls?: true;
-}
-
-export async function fromEtcd(text: string, flags: Flags, progress: Progress): Promise<number> {
+export async function fromEtcd(
+  text: string,
+  flags: ImportFlags,
+  progress: Progress,
+): Promise<number> {
   const [step, isForced] = [stepOf(flags, text), flags.force === true];
   if (isForced && step === null)
     throw usage('with etcd as the source, --force is only for --follow and --cut-over.');
@@ -74,13 +73,13 @@ export async function fromEtcd(text: string, flags: Flags, progress: Progress): 
   }
 }
 
-async function namedQuota(flags: Flags): Promise<KnownQuota> {
+async function namedQuota(flags: ImportFlags): Promise<KnownQuota> {
   if (!flags.isTargetNamed) return null;
   const access = await accessOf({ ...flags, tls: flags.toTls });
-  return await quotaAt(flags.nodes ?? flags.to, flags.timeout, access);
+  return await quotaAt(flags.to, flags.timeout, access);
 }
 
-function etcdAccessOf(text: string, flags: Flags): EtcdAccess {
+function etcdAccessOf(text: string, flags: ImportFlags): EtcdAccess {
   const url = parseEtcdUrl(text);
   // The message leaves out the text, which may hold a password.
   if (url === null) throw usage(`the source must be ${ETCD_URL_FORM}.`);
@@ -93,16 +92,10 @@ function etcdAccessOf(text: string, flags: Flags): EtcdAccess {
   return { ...withLoginOf(process.env, url), tls, timeoutMs: flags.timeout };
 }
 
-export function guardOf(flags: FileFlags, access: Access, progress: Progress): CopyGuard {
-  const target = { nodes: flags.nodes ?? flags.to, access, timeoutMs: flags.timeout };
-  return new CopyGuard(target, flags.allowOpenCopy === true, progress);
-}
-
-export async function openTarget(flags: FileFlags, access: Access): Promise<Fence> {
-  const to = flags.nodes ?? flags.to;
-  const connection = new ClusterConnection(to, flags.timeout, access);
+export async function openTarget({ to, timeout }: ImportFlags, access: Access): Promise<Fence> {
+  const connection = new ClusterConnection(to, timeout, access);
   await connection.open('--to').finally(() => connection.close());
-  return await Fence.openFor('etcd', to, flags.timeout, access);
+  return await Fence.openFor('etcd', to, timeout, access);
 }
 
 async function copy(

@@ -12,14 +12,14 @@ import { ClusterConnection } from '../../transfer/connection.ts';
 import { EtcdWriter } from '../../transfer/etcd/target.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
-import { type CutOverOptions, cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
+import { cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { SKIP_FLAG } from '../../transfer/follow/module-data.ts';
 import type { Unsealed } from '../../transfer/follow/origin.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
-import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
+import { quotaAt } from '../../transfer/quota-advice.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
-import { type Following, followRedis } from '../../transfer/redis/importer.ts';
+import { followRedis } from '../../transfer/redis/importer.ts';
 import { mayHaveWritten } from '../../transfer/redis/later-writes.ts';
 import { isOfRedis, type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
@@ -35,6 +35,8 @@ import {
   visitRedis,
   watchOf,
 } from '../../transfer/safety/secured-sources.ts';
+import type { AccessFlags } from '../options/access-flags.ts';
+import type { TlsFlags } from './tls.ts';
 
 const STEPS = {
   check: [
@@ -63,9 +65,31 @@ export type LiveFlags = {
   readonly [Name in Step | 'force' | 'acceptSettings' | 'skipModuleData' | 'allowOpenCopy']?: true;
 };
 
-export interface TargetFlags {
+/** The flags of a move from another cluster, which `kv standby` has too. */
+export interface ClusterFlags extends TlsFlags, LiveFlags, Omit<AccessFlags, 'tls'> {
+  readonly to: readonly Address[];
+  readonly http?: readonly Address[];
+  readonly toTls?: true;
+  readonly timeout: number;
+  /** `kv standby` sets it, because a service may start its importer at any time. */
+  readonly sparesSuccessor?: boolean;
+}
+
+export interface ImportFlags extends ClusterFlags {
+  readonly db?: number;
+  readonly match: string;
+  readonly encoding?: string;
+  readonly dryRun?: true;
+  readonly skipHashCheck?: true;
+  readonly keepRevision?: true;
+  readonly skipCutTail?: true;
   /** False: the target has its default address, which a check does not ask. */
   readonly isTargetNamed: boolean;
+}
+
+export function guardOf(flags: ClusterFlags, access: Access, progress: Progress): CopyGuard {
+  const target = { nodes: flags.to, access, timeoutMs: flags.timeout };
+  return new CopyGuard(target, flags.allowOpenCopy === true, progress);
 }
 
 export const openedText = (source: string, target: string): string =>
@@ -120,17 +144,16 @@ export function stepOf(flags: LiveFlags, source: string): Step | null {
   return step;
 }
 
-export interface Move extends TargetFlags {
+export interface Move {
   readonly redis: RedisAccess;
-  readonly to: readonly Address[];
+  readonly flags: ClusterFlags & Pick<ImportFlags, 'isTargetNamed'>;
   readonly access: Access;
-  readonly isForced: boolean;
-  readonly allowsOpenCopy: boolean;
   readonly handshakes: Handshakes;
 }
 
 export async function runStep(step: Step, move: Move, progress: Progress): Promise<number> {
-  const { redis, to, access } = move;
+  const { redis, flags, access } = move;
+  const { to, force: isForced = false } = flags;
   if (redis.url.database !== null && redis.url.database !== 0) {
     throw usage(`${STEPS[step][0]} takes all databases. Remove the number from the URL.`);
   }
@@ -139,30 +162,36 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   );
   const connection = new ClusterConnection(to, redis.timeoutMs, access);
   const { timeoutMs } = redis;
-  const guard = new CopyGuard({ nodes: to, access, timeoutMs }, move.allowsOpenCopy, progress);
+  const guard = guardOf(flags, access, progress);
   const logins = watchOf(guard, async () =>
     visitRedis({ name: origin.name, address: await origin.entry(), timeoutMs }, move.handshakes),
   );
   let fence: Fence | null = null;
   try {
     if (step === 'check') {
-      const target = move.isTargetNamed ? await quotaAt(to, redis.timeoutMs, access) : null;
-      return await check(origin, target, progress);
+      const target = flags.isTargetNamed ? await quotaAt(to, redis.timeoutMs, access) : null;
+      const check = new RedisCheck(origin, progress);
+      await check.run(target);
+      return reportCheck(check.obstacles, progress);
     }
     await connection.open('--to');
     if (step !== 'compare') connection.close();
     fence = await Fence.openFor('redis', to, redis.timeoutMs, access);
-    if (step === 'follow')
-      return await follow({ origin, fence, isForced: move.isForced, logins }, progress);
+    if (step === 'follow') {
+      const following = { origin, fence, isForced, logins };
+      await demandNoStandby(following);
+      return await untilCutOver(() => followRedis(following, progress), following, progress);
+    }
     const comparison = new Comparison({ origin, fence, connection }, progress, timeoutMs);
     if (step !== 'cutOver') return await compare(comparison, progress);
     await demandNoStandby({ origin, fence });
-    if (!move.isForced) await logins.review(false);
+    if (!isForced) await logins.review(false);
     const checkValues = () => demandSameStreams(origin, comparison, progress);
     const options = { timeoutMs, checkValues, isOwnKind: isOfRedis };
     if (origin.skipsModuleData)
       progress.say('note: the cluster lacks the data of modules. --compare lists those keys');
-    return await open(move.isForced ? null : unsealed(origin), fence, options, progress);
+    await cutOver(fence, isForced ? null : unsealed(origin), progress, options);
+    return reportOpened(isForced ? 'Redis' : origin.name, fence, isForced, progress);
   } finally {
     origin.close();
     guard.close();
@@ -171,22 +200,11 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   }
 }
 
-async function check(origin: RedisOrigin, target: KnownQuota, progress: Progress): Promise<number> {
-  const check = new RedisCheck(origin, progress);
-  await check.run(target);
-  return reportCheck(check.obstacles, progress);
-}
-
 export function reportCheck(obstacles: number, progress: Progress): number {
   progress.say(
     obstacles === 0 ? 'all keys can move' : `${countText(obstacles, 'thing')} cannot move`,
   );
   return obstacles === 0 ? EXIT.OK : EXIT.ERROR;
-}
-
-async function follow(following: Following, progress: Progress): Promise<number> {
-  await demandNoStandby(following);
-  return await untilCutOver(() => followRedis(following, progress), following, progress);
 }
 
 export async function untilCutOver(
@@ -242,16 +260,6 @@ const unsealed = (origin: RedisOrigin): Unsealed => ({
   counts: () => origin.counts(),
   mayHaveWritten: (since) => mayHaveWritten(origin, since),
 });
-
-async function open(
-  origin: Unsealed | null,
-  fence: Fence,
-  options: CutOverOptions,
-  progress: Progress,
-) {
-  await cutOver(fence, origin, progress, options);
-  return reportOpened(origin?.name ?? 'Redis', fence, origin === null, progress);
-}
 
 export function reportOpened(
   source: string,

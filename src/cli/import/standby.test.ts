@@ -1,4 +1,5 @@
 /** Steps of a move that name the wrong side, or lack a login. */
+
 import { expect, test } from 'vitest';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
 import { expectReplaced, start, TIMEOUT_MS } from '../../backup/testing/standby-stage.ts';
@@ -6,8 +7,8 @@ import { ANONYMOUS } from '../../client/access.ts';
 import { standbyOf } from '../../operator/standby/own-view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { parseRedisUrl } from '../../transfer/redis/url.ts';
-import { type ClusterFlags, fromCluster } from './cluster.ts';
-import { runStep } from './live.ts';
+import { fromCluster } from './cluster.ts';
+import { type ClusterFlags, runStep } from './live.ts';
 
 function step(
   from: LoneNode,
@@ -29,11 +30,8 @@ test('a standby is not replaced from Redis, nor promoted while its source refuse
   const redis = { url, tls: null, timeoutMs: TIMEOUT_MS, password: '' };
   const move = {
     redis,
-    to: [target.address()],
+    flags: { to: [target.address()], timeout: TIMEOUT_MS, isTargetNamed: true },
     access: ANONYMOUS,
-    isTargetNamed: true,
-    isForced: false,
-    allowsOpenCopy: false,
     handshakes: { tls: null, withoutCertificate: null },
   };
   await expect(runStep('follow', move, new Transcript())).rejects.toThrow(

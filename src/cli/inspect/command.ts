@@ -29,7 +29,6 @@ export function register(program: Command): void {
   const count = integerWithin(0, Number.MAX_SAFE_INTEGER);
   program
     .command('inspect')
-    .description("show a stopped node's identity, snapshots and log entries")
     .argument('<directory>', "a node's directory, or its --wal-dir; it is not changed")
     .option('--group <id>', 'show only this group', count)
     .option(

@@ -9,9 +9,7 @@ import { rollOut } from './roll-out.ts';
 import { Workload } from './workload.ts';
 
 export function register(program: Command): void {
-  const parent = program
-    .command('kubernetes')
-    .description("run the steps of the Helm chart's Jobs");
+  const parent = program.command('kubernetes');
   const add = (name: string, description: string): Command =>
     withAccess(parent.command(name))
       .description(description)

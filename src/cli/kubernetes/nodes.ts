@@ -12,7 +12,7 @@ import { note } from '../../terminal/output.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 import { storedBytes } from '../config.ts';
 import { problemOf } from '../healthcheck.ts';
-import { isFailure, MemberApi } from '../member/cluster.ts';
+import { MemberApi } from '../member/cluster.ts';
 import { AdminConnections } from '../user/cluster.ts';
 import { firstRules } from '../user/grants.ts';
 import { readAccounts } from '../user/listing.ts';
@@ -42,7 +42,6 @@ export class Nodes {
 
   async view(): Promise<MembersView> {
     const view = await this.#members.view();
-    if (isFailure(view)) throw new CommandError(view.code, view.detail);
     if (view.leader === null) throw new CommandError('UNAVAILABLE', 'no leader answers');
     return view;
   }
@@ -57,8 +56,7 @@ export class Nodes {
   }
 
   async changeMembers(request: MemberRequest): Promise<void> {
-    const answer = await this.#members.post(MEMBERS_PATH, request);
-    if (isFailure(answer)) throw new CommandError(answer.code, answer.detail);
+    await this.#members.post(MEMBERS_PATH, request);
   }
 
   settings(): Promise<Fields> {
@@ -79,29 +77,25 @@ export class Nodes {
 
   /** A user who exists is never changed: programs outside the release may log in under that name. */
   async ensureUser({ name, secret, mayBackUp }: PlannedUser, password: string): Promise<void> {
-    const admin = await AdminConnections.open(this.#addresses, this.#access, TIMEOUT_MS);
-    try {
-      if (!(await readAccounts(admin)).has(name)) {
-        const rights = firstRules(mayBackUp ? { backup: true } : {});
-        const rule = `>${Buffer.from(password).toString('latin1')}`;
-        await admin.change(['ACL', 'SETUSER', name, 'on', rule, ...rights]);
-        note(`added the user ${name}`);
-      } else if (!(await this.#admits(name, password))) {
-        const cause = `the user ${name} cannot log in with the password in the secret ${secret}`;
-        throw new CommandError(
-          'ROLLOUT_REFUSED',
-          `${cause}. Correct it, or run kv user passwd ${shellWord(name)}`,
-        );
-      }
-    } finally {
-      admin.close();
+    using admin = await AdminConnections.open(this.#addresses, this.#access, TIMEOUT_MS);
+    if (!(await readAccounts(admin)).has(name)) {
+      const rights = firstRules(mayBackUp ? { backup: true } : {});
+      const rule = `>${Buffer.from(password).toString('latin1')}`;
+      await admin.change(['ACL', 'SETUSER', name, 'on', rule, ...rights]);
+      note(`added the user ${name}`);
+    } else if (!(await this.#admits(name, password))) {
+      const cause = `the user ${name} cannot log in with the password in the secret ${secret}`;
+      throw new CommandError(
+        'ROLLOUT_REFUSED',
+        `${cause}. Correct it, or run kv user passwd ${shellWord(name)}`,
+      );
     }
   }
 
   async #admits(user: string, password: string): Promise<boolean> {
     const access = { ...this.#access, login: { user, password } };
     try {
-      (await AdminConnections.open(this.#addresses, access, TIMEOUT_MS)).close();
+      using _ = await AdminConnections.open(this.#addresses, access, TIMEOUT_MS);
       return true;
     } catch (error) {
       if (isDenial(asFailure(error).code)) return false;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { asFailure, CommandError } from '../../client/access.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
-import { isPassing, newProgressLine } from '../member/waiting.ts';
+import { ifPassing, newProgressLine } from '../member/waiting.ts';
 import type { Plan } from './plan.ts';
 
 const POLL_MS = 1000;
@@ -19,8 +19,7 @@ export async function waitFor<Result>(
   for (; ; await sleep(POLL_MS)) {
     const result = await attempt().catch((error) => {
       const failure = asFailure(error);
-      if (isPassing(failure) || failure.code === 'UNCERTAIN') return failure.detail;
-      throw error;
+      return (failure.code === 'UNCERTAIN' ? failure : ifPassing(error)).detail;
     });
     if (typeof result !== 'string') return result as Exclude<Result, string>;
     if (performance.now() >= giveUpAt) throw new CommandError('ROLLOUT_STALLED', result);

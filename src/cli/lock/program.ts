@@ -3,20 +3,21 @@
  * The run lasts until all its processes have ended (processes.ts). None of them outlives a lost lock,
  * or a `kv lock` that is killed.
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApexError, Lease } from '../../../clients/js/apex_kv.mjs';
 import { note } from '../../terminal/output.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
+import { statusAfter } from '../serve/signals.ts';
 import { ignores, newMark, Processes } from './processes.ts';
 
 export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 const PASSED_ON = [...STOP_SIGNALS, 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 
 /** As a shell has them. */
-const [NOT_EXECUTABLE, NOT_FOUND, SIGNAL_BASE] = [126, 127, 128];
+const [NOT_EXECUTABLE, NOT_FOUND] = [126, 127];
 
 /**
  * It reads the group's id, and `ended` once that group is empty. If its input ends without `done`,
@@ -36,9 +37,6 @@ done`;
 const POLL_MS = 50;
 /** A wait for children gets a note after this many polls. */
 const QUIET_POLLS = 40;
-
-export const statusAfter = (signal: NodeJS.Signals): number =>
-  SIGNAL_BASE + constants.signals[signal];
 
 export interface Patience {
   readonly killAfterMs: number;

@@ -1,5 +1,5 @@
 import type { ErrorCode, Failure } from '../../base/errors.ts';
-import { type Access, asFailure } from '../../client/access.ts';
+import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import type { Unserved } from '../../client/failover.ts';
 import { httpAddressesIn } from '../../client/http.ts';
@@ -13,6 +13,7 @@ const ANSWER_WITHIN_MS = 20_000;
 /** An election, or a node that is catching up, ends within this time. */
 const RETRY_FOR_MS = 10_000;
 
+/** Every call throws CommandError. */
 export class MemberApi {
   readonly #caller: HttpCaller;
 
@@ -21,16 +22,15 @@ export class MemberApi {
   }
 
   /** A view with a leader, if any node has one. */
-  async view(): Promise<MembersView | Failure> {
+  async view(): Promise<MembersView> {
     const view = await this.get<MembersView>(MEMBERS_PATH, (it) => it.leader !== null);
-    if (isFailure(view)) return view;
     const addresses = view.members.map(({ address }) => address);
     this.#caller.nodes.learn(httpAddressesIn({ addresses }));
     return view;
   }
 
   /** A view in which all groups have a leader, if any node has one. The asked node may be cut off. */
-  groups(): Promise<GroupsView | Failure> {
+  groups(): Promise<GroupsView> {
     return this.get<GroupsView>(GROUPS_PATH, ({ groups }) => groups.every((it) => it.isAvailable));
   }
 
@@ -39,14 +39,14 @@ export class MemberApi {
   }
 
   /** It repeats the request, so the request must be harmless to repeat. */
-  post<Body extends object>(path: string, body: object): Promise<Body | Failure> {
+  post<Body extends object>(path: string, body: object): Promise<Body> {
     const mayPass = ({ code }: Unserved) => code === 'UNAVAILABLE' && this.#caller.hasReachedNode;
     return this.#call<Body>({ path, body, isRepeatable: true, retryForMs: RETRY_FOR_MS, mayPass });
   }
 
-  #call<Body>(call: HttpCall<Body>): Promise<Body | Failure> {
+  #call<Body>(call: HttpCall<Body>): Promise<Body> {
     const rules = { rankOf, whyMissing: `the node runs a version without this command` };
-    return this.#caller.call({ ...call, ...rules }).catch(asFailure);
+    return this.#caller.call({ ...call, ...rules });
   }
 }
 

@@ -1,6 +1,8 @@
 /** Waits until the leaders have made a recorded change, and shows how far they are. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Failure, failure } from '../../base/errors.ts';
+import type { Failure } from '../../base/errors.ts';
+import { asFailure, CommandError } from '../../client/access.ts';
 import type { MemberRequest, MembersView, MemberView } from '../../operator/membership/types.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import { isFailure, type MemberApi } from './cluster.ts';
@@ -9,8 +11,12 @@ import { waitingText } from './texts.ts';
 export const POLL_MS = 250;
 const LINE_EVERY_MS = 1000;
 
-export const isPassing = ({ code }: Failure): boolean =>
-  ['UNAVAILABLE', 'OVERLOADED', 'NOT_A_MEMBER'].includes(code);
+/** For `catch`: returns a failure that may pass, and throws any other error again. */
+export function ifPassing(error: unknown): Failure {
+  const failure = asFailure(error);
+  if (['UNAVAILABLE', 'OVERLOADED', 'NOT_A_MEMBER'].includes(failure.code)) return failure;
+  throw error;
+}
 
 interface Goal {
   readonly id: number;
@@ -38,7 +44,7 @@ export async function awaitChange(
   api: MemberApi,
   request: MemberRequest,
   timeoutMs: number | null,
-): Promise<MembersView | Failure> {
+): Promise<MembersView> {
   const goals = goalsOf(request);
   const ids = goals.map(({ id }) => id);
   const giveUpAt = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
@@ -46,13 +52,13 @@ export async function awaitChange(
   let newest = 0;
   let wasWanted = false;
   for (; ; await sleep(POLL_MS)) {
-    const view = await api.view();
-    if (isFailure(view) && !isPassing(view)) return view;
+    const view = await api.view().catch(ifPassing);
     if (!isFailure(view) && view.survives >= 0 && view.revision >= newest) {
       newest = view.revision;
       const members = ids.map((id) => view.members.find((member) => member.id === id));
       const isWanted = goals.every((goal, at) => goal.isWanted(members[at]));
-      if (wasWanted && !isWanted) return failure('CHANGE_PENDING', 'another command has undone it');
+      if (wasWanted && !isWanted)
+        throw new CommandError('CHANGE_PENDING', 'another command has undone it');
       wasWanted = isWanted;
       const isDone = (it?: MemberView) =>
         it === undefined || (it.state === 'active' && isThere(it));
@@ -61,7 +67,7 @@ export async function awaitChange(
       if (isWanted && members.every(isDone) && areMoved) return view;
     }
     const state = isFailure(view) ? escapeControls(view.detail) : waitingText(view, ids);
-    if (performance.now() >= giveUpAt) return failure('CHANGE_PENDING', state);
+    if (performance.now() >= giveUpAt) throw new CommandError('CHANGE_PENDING', state);
     show(state);
   }
 }

@@ -211,18 +211,10 @@ const bareSwitchOption = (flag: string, description: string): Option =>
 export function readServeFlags(command: Command): ServeFlags {
   const options = serveOptions();
   const file = applyFile(command, options);
-  const {
-    advertise = null,
-    peerPort = null,
-    raftTrace = null,
-    disk = null,
-    net = null,
-    ...rest
-  } = command.opts<Partial<ServeFlags>>();
+  const unset = { advertise: null, peerPort: null, raftTrace: null, disk: null, net: null };
   const flags = {
-    ...(rest as ServeFlags),
-    advertise,
-    peerPort,
+    ...unset,
+    ...command.opts<ServeFlags>(),
     settings: readServeSettings(command),
     fileOrigins: file.origins,
     sourceWarnings: [...unknownVariables(options.map((it) => it.name())), ...file.warnings],
@@ -239,7 +231,7 @@ export function readServeFlags(command: Command): ServeFlags {
       'Without them, use `kv member add --learner`';
     command.error(message, { exitCode: EXIT.USAGE });
   }
-  return { ...flags, raftTrace, disk, net, tls };
+  return { ...flags, tls };
 }
 
 function sizeOrZero(text: string): number {

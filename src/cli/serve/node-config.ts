@@ -1,8 +1,9 @@
 /** Builds the configuration of a node, its listeners and its links from the flags. */
 
-import { hostname } from 'node:os';
+import { availableParallelism, hostname } from 'node:os';
+import type { Failure } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
-import { addressText, isLoopback } from '../../client/address.ts';
+import { addressText, isLoopback, isWildcard } from '../../client/address.ts';
 import { INITIAL_NAMED } from '../../core/named-settings.ts';
 import { writeAddress } from '../../core/roster/record.ts';
 import { initialSettings } from '../../core/setting-stores.ts';
@@ -10,6 +11,13 @@ import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
 import type { Asked } from '../../operator/changes/ignored-flags.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import {
+  type Choice,
+  chooseImplementation,
+  chooseNet,
+  type NetChoice,
+} from '../../runtime/native/choice.ts';
+import { loadAddon, loadAddonWithTls } from '../../runtime/native/load.ts';
 import {
   CLIENTS_MAX,
   gossipPortOf,
@@ -91,8 +99,7 @@ function listedOf({ id, peers, advertise, listen, port, peerPort }: ServeFlags) 
 
 /** Clients cannot connect to a wildcard address, so the host name is the best guess. */
 function reachableHost(listen: string): string {
-  const isWildcard = listen === '0.0.0.0' || listen === '::';
-  return (isWildcard ? asciiHost(hostname()) : null) ?? listen;
+  return (isWildcard(listen) ? asciiHost(hostname()) : null) ?? listen;
 }
 
 /** Warnings about flags that are valid but risky. */
@@ -106,3 +113,14 @@ export const exposureOf = ({ listen }: ServeFlags): string | null =>
   isLoopback(listen)
     ? null
     : `anyone who reaches ${listen} can read and write: there is no authentication`;
+
+/** Chooses between the native helper and plain Node, for a node's disk and for its sockets. */
+export function chooseImplementations(
+  flags: ServeFlags,
+): { disk: Choice; net: NetChoice } | Failure {
+  const disk = chooseImplementation('--disk', flags.disk);
+  if ('code' in disk) return disk;
+  const load = flags.tls === null ? loadAddon : loadAddonWithTls;
+  const net = chooseNet(flags.net, flags.netThread, availableParallelism(), load);
+  return 'code' in net ? net : { disk, net };
+}

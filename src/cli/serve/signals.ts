@@ -5,13 +5,27 @@
  * Without a listener, SIGUSR1 opens Node's debugger, where any local user can run code.
  * `--disable-sigusr1` would not do: it blocks the signal, so nothing could be logged.
  */
+import { constants } from 'node:os';
 
 /** For every command, as early as possible. */
 export function keepDebuggerClosed(): void {
   process.on('SIGUSR1', () => {});
 }
 
-export const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143 } as const;
+export const EXIT_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM'];
+
+/** The exit status that a shell reports for a process that the signal has ended. */
+export const statusAfter = (signal: NodeJS.Signals): number => 128 + constants.signals[signal];
+
+/** The first signal aborts with its exit status, so that the command can clean up. The second ends the process. */
+export function stopSignal(signals = EXIT_SIGNALS): AbortSignal {
+  const stop = new AbortController();
+  for (const signal of signals) {
+    const status = statusAfter(signal);
+    process.on(signal, () => (stop.signal.aborted ? process.exit(status) : stop.abort(status)));
+  }
+  return stop.signal;
+}
 
 /**
  * For every command, as early as possible. The kernel drops a signal for which process 1 of a container
@@ -19,9 +33,9 @@ export const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143 } as const;
  */
 export function obeySignalsAsInit(): void {
   if (process.pid !== 1) return;
-  for (const [signal, status] of Object.entries(SIGNAL_STATUS)) {
+  for (const signal of EXIT_SIGNALS) {
     process.on(signal, () => {
-      if (process.listenerCount(signal) === 1) process.exit(status);
+      if (process.listenerCount(signal) === 1) process.exit(statusAfter(signal));
     });
   }
 }

@@ -7,8 +7,8 @@
 
 import { type Command, Option } from 'commander';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../../transfer/safety/open-copy.ts';
-import { CLUSTER_URL_FORM, type ClusterFlags, fromCluster } from '../import/cluster.ts';
-import { ACCEPT_SETTINGS_HELP, type Step } from '../import/live.ts';
+import { CLUSTER_URL_FORM, fromCluster } from '../import/cluster.ts';
+import { ACCEPT_SETTINGS_HELP, type ClusterFlags, type Step } from '../import/live.ts';
 import { type AccessFlags, accessOf, withAccess } from '../options/access-flags.ts';
 import { addresses, timeoutOption } from '../options/arguments.ts';
 import { nodesOf, withNodes } from '../options/http-nodes.ts';
@@ -32,9 +32,7 @@ const VERBS: readonly (readonly [verb: string, step: Step, text: string, force?:
 ];
 
 export function register(program: Command): void {
-  const standby = program
-    .command('standby')
-    .description('keep a second cluster equal to this one, switch over to it, and go back');
+  const standby = program.command('standby');
   withNodes(standby.command('status'))
     .description("show a standby's source, phase and lag")
     .addOption(timeoutOption(STATUS_TIMEOUT_MS))

@@ -10,7 +10,8 @@ import type { Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { commandText } from '../../transfer/switch-over/advice.ts';
-import { type ClusterFlags, sourceOf } from '../import/cluster.ts';
+import { sourceOf } from '../import/cluster.ts';
+import type { ClusterFlags } from '../import/live.ts';
 import { accessOf } from '../options/access-flags.ts';
 import { confirmMoved } from './confirmation.ts';
 

@@ -1,13 +1,13 @@
 /** `kv standby status`: what a cluster's own nodes know of its source. It needs no importer. */
+
 import { EXIT } from '../../base/exit.ts';
-import { fieldsIn } from '../../base/json.ts';
 import { type Access, asFailure } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
 import { secondsText, standbyText, standbyTroubleOf } from '../../operator/standby/view.ts';
-import type { ClusterView } from '../../operator/status/types.ts';
 import { printFailure } from '../../terminal/output.ts';
 import { escapeControls, printableJson } from '../../terminal/quoting.ts';
+import { viewIn } from '../status/other-members.ts';
 
 export interface StatusFlags {
   readonly timeout: number;
@@ -41,9 +41,4 @@ export async function showStatus(nodes: readonly Address[], access: Access, flag
     return printFailure({ code: trouble.code, detail: `${trouble.detail} (${sides})` });
   }
   return standby === null || standby.lagMs === null ? EXIT.CLUSTER_UNHEALTHY : EXIT.OK;
-}
-
-function viewIn(body: string): ClusterView | null {
-  const found = fieldsIn(body) as ClusterView | null;
-  return Array.isArray(found?.nodes) ? found : null;
 }

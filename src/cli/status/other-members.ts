@@ -57,7 +57,7 @@ async function firstView(
   return 'code' in view ? null : view;
 }
 
-function viewIn(body: string): ClusterView | null {
+export function viewIn(body: string): ClusterView | null {
   const view = fieldsIn(body) as ClusterView | null;
   return [view?.nodes, view?.groups, view?.problems].every(Array.isArray) ? view : null;
 }

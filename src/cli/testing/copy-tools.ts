@@ -1,4 +1,5 @@
 /** The tools that copy data, as copies.test.ts runs them. Each checks its result if it reports success. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -23,9 +24,9 @@ import { parseRedisUrl } from '../../transfer/redis/url.ts';
 import { randomName } from '../../transfer/switch-over/drive.ts';
 import * as backup from '../backup.ts';
 import * as exporting from '../export.ts';
-import { type ClusterFlags, fromCluster } from '../import/cluster.ts';
+import { fromCluster } from '../import/cluster.ts';
 import { fromEtcd } from '../import/etcd.ts';
-import { runStep } from '../import/live.ts';
+import { type ClusterFlags, runStep } from '../import/live.ts';
 import * as importing from '../import.ts';
 import * as recover from '../recover.ts';
 import * as restore from '../restore.ts';
@@ -304,15 +305,12 @@ export function importEtcdFile(move: Move): Promise<void> {
 
 /** A step waits for others, so it cannot take its turn among the commands of `kv`. */
 function stepOf({ source, target, timeoutMs }: Move, step: 'follow' | 'cutOver'): Importer['run'] {
-  const common = { to: target.nodes, isTargetNamed: true };
-  if (source.api === 'etcd') {
-    const flags = { ...common, match: '*', timeout: timeoutMs, [step]: true };
-    return (progress) => fromEtcd(source.url, flags, progress);
-  }
+  const flags = { to: target.nodes, timeout: timeoutMs, match: '*', isTargetNamed: true };
+  if (source.api === 'etcd') return (it) => fromEtcd(source.url, { ...flags, [step]: true }, it);
   const redis = { url: parseRedisUrl(source.url)!, tls: null, timeoutMs, password: '' };
-  const choices = { isForced: false, allowsOpenCopy: false };
+
   const handshakes = { tls: null, withoutCertificate: null };
-  return (it) => runStep(step, { ...common, ...choices, redis, handshakes, access: ANONYMOUS }, it);
+  return (it) => runStep(step, { flags, redis, handshakes, access: ANONYMOUS }, it);
 }
 
 const followerOf = (move: Move): Importer => ({

@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Command } from 'commander';
 import { EXIT } from '../../base/exit.ts';
-import { type Access, AccessError } from '../../client/access.ts';
+import { AccessError } from '../../client/access.ts';
 import { isKeyDigest, LABEL_BYTES_MAX, type Revocation } from '../../core/access/revoked-keys.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { identitiesOf, keyDigestOf } from '../../runtime/tls/identity.ts';
@@ -58,54 +58,42 @@ async function revoke(target: string, flags: Flags): Promise<void> {
     const advice = 'log in with another one or with a password';
     throw new AccessError('BAD_FLAG', `this command uses that certificate itself; ${advice}`);
   }
-  await withRevoked(flags, access, async (revoked, admin) => {
-    if (revoked.some((it) => it.digest === digest)) {
-      process.stdout.write(`the key ${digest} is revoked already\n`);
-      return;
-    }
-    const words = ['REVOKE', digest, label, ...(flags.force ? ['FORCE'] : [])];
-    const holder = label === NO_LABEL ? '' : ` of ${label}`;
-    await change(admin, words, `revoked the key ${digest}${holder}`);
-    for (const node of await admin.unprotected()) {
-      process.stderr.write(`note: peers of ${node} need no certificate; use --tls require\n`);
-    }
-  });
+  using admin = await AdminConnections.open(flags.nodes, access, flags.timeout, REVOCATIONS);
+  if ((await revokedAt(admin)).some((it) => it.digest === digest)) {
+    process.stdout.write(`the key ${digest} is revoked already\n`);
+    return;
+  }
+  const words = ['REVOKE', digest, label, ...(flags.force ? ['FORCE'] : [])];
+  const holder = label === NO_LABEL ? '' : ` of ${label}`;
+  await change(admin, words, `revoked the key ${digest}${holder}`);
+  for (const node of await admin.unprotected()) {
+    process.stderr.write(`note: peers of ${node} need no certificate; use --tls require\n`);
+  }
 }
 
 async function unrevoke(target: string, flags: Flags): Promise<void> {
   const { digest } = await revocationOf(target);
-  await withRevoked(flags, await accessOf(flags), async (revoked, admin) => {
-    if (revoked.every((it) => it.digest !== digest)) {
-      throw new AccessError('BAD_FLAG', `the key ${digest} is not revoked; see kv tls revoked`);
-    }
-    await change(admin, ['UNREVOKE', digest], `the key ${digest} is no longer revoked`);
-  });
+  const access = await accessOf(flags);
+  using admin = await AdminConnections.open(flags.nodes, access, flags.timeout, REVOCATIONS);
+  if ((await revokedAt(admin)).every((it) => it.digest !== digest)) {
+    throw new AccessError('BAD_FLAG', `the key ${digest} is not revoked; see kv tls revoked`);
+  }
+  await change(admin, ['UNREVOKE', digest], `the key ${digest} is no longer revoked`);
 }
 
 async function list(flags: Flags): Promise<void> {
-  await withRevoked(flags, await accessOf(flags), async (items) => {
-    const rows = items.map(({ digest, label }) => [digest, label]);
-    exitOnClosedStdout();
-    process.stdout.write(textIn(formOf(flags.output), { columns: COLUMNS, rows, items }));
-  });
+  const access = await accessOf(flags);
+  using admin = await AdminConnections.open(flags.nodes, access, flags.timeout, REVOCATIONS);
+  const items = await revokedAt(admin);
+  const rows = items.map(({ digest, label }) => [digest, label]);
+  exitOnClosedStdout();
+  process.stdout.write(textIn(formOf(flags.output), { columns: COLUMNS, rows, items }));
 }
 
-async function withRevoked(
-  { nodes, timeout }: Flags,
-  access: Access,
-  use: (revoked: Revocation[], admin: AdminConnections) => Promise<void>,
-): Promise<void> {
-  const admin = await AdminConnections.open(nodes, access, timeout, REVOCATIONS);
-  try {
-    const reply = await admin.call(['CERTIFICATE', 'REVOKED'], { isRepeatable: true });
-    const pairs = reply.items.map(({ items }) => items.map((item) => textOf(item)));
-    await use(
-      pairs.map(([digest, label]) => ({ digest: digest!, label: label! })),
-      admin,
-    );
-  } finally {
-    admin.close();
-  }
+async function revokedAt(admin: AdminConnections): Promise<Revocation[]> {
+  const reply = await admin.call(['CERTIFICATE', 'REVOKED'], { isRepeatable: true });
+  const pairs = reply.items.map(({ items }) => items.map((item) => textOf(item)));
+  return pairs.map(([digest, label]) => ({ digest: digest!, label: label! }));
 }
 
 async function change(

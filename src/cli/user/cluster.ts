@@ -48,7 +48,7 @@ export class AdminConnections {
     return new AdminConnections(connected, missing, timeoutMs, subject);
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     for (const { connection } of this.#connected) connection.close();
   }
 

@@ -4,7 +4,12 @@
  * A node takes its snapshot some time after the leader's position. So only the bytes tell which state was copied.
  */
 import { latin1 } from '../core/commands/arguments.ts';
-import { BLOCK_HEADER_BYTES, BLOCK_KIND, readBlockHeader } from '../core/engine/snapshot/format.ts';
+import {
+  BLOCK_HEADER_BYTES,
+  BLOCK_KIND,
+  readBlockHeader,
+  type SnapshotHead,
+} from '../core/engine/snapshot/format.ts';
 import { itemDatabase, readItem } from '../core/engine/snapshot/items.ts';
 import { newRecordView } from '../core/engine/table/record.ts';
 import { type Catalog, NO_RECORD } from '../core/features/follow/completeness.ts';
@@ -14,6 +19,8 @@ import { headIn } from './replica.ts';
 
 export class CatalogScan implements Catalog {
   awaitsRestore = false;
+  /** Null: no piece has passed yet, or the HEAD block is invalid. */
+  head: SnapshotHead | null = null;
   readonly #records = new Map<string, Uint8Array>();
   /** The catalog's records that have not passed yet. */
   #left = 0;
@@ -31,9 +38,9 @@ export class CatalogScan implements Catalog {
     let isFirst = true;
     for await (const piece of pieces) {
       if (isFirst) {
-        const head = headIn(piece, group);
-        this.awaitsRestore = head?.settings.awaitsRestore === true;
-        this.#left = head?.databaseKeys[CATALOG] ?? 0;
+        this.head = headIn(piece, group);
+        this.awaitsRestore = this.head?.settings.awaitsRestore === true;
+        this.#left = this.head?.databaseKeys[CATALOG] ?? 0;
       }
       isFirst = false;
       if (this.#left > 0) this.#take(piece);

@@ -22,6 +22,9 @@ export const expecting =
     throw error;
   };
 
+/** For `catch`: returns the failure of a file that is damaged, in cold storage or gone. */
+export const unreadable = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
+
 /** Runs a command, and prints its failure. */
 export const runAction = (action: (progress: Progress) => Promise<void>): Promise<void> =>
   runTransfer(async (progress) => {

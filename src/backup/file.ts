@@ -42,15 +42,11 @@ const crcOf = (chunk: Buffer): number =>
 export class FileWriter {
   readonly header: Buffer;
   readonly #version: number;
-  #bytes = HEADER_BYTES;
+  bytes = HEADER_BYTES;
 
   constructor({ recipients }: Pick<Manifest, 'recipients'> = {}) {
     this.#version = recipients === undefined ? FORMAT_VERSION.plain : FORMAT_VERSION.encrypted;
     this.header = headerOf(this.#version);
-  }
-
-  get bytes(): number {
-    return this.#bytes;
   }
 
   /** No piece is split between chunks. */
@@ -60,24 +56,24 @@ export class FileWriter {
 
   /** Each payload becomes one chunk, unchanged. */
   async *sectionOfPayloads(payloads: Chunks): AsyncGenerator<Buffer, Section> {
-    const start = this.#bytes;
+    const start = this.bytes;
     const hash = sha256();
     for await (const packed of payloads) {
       const chunk = Buffer.concat([Buffer.alloc(CHUNK_HEADER_BYTES), packed]);
       chunk.writeUInt32LE(packed.length);
       chunk.writeUInt32LE(crcOf(chunk), 4);
       hash.update(chunk);
-      this.#bytes += chunk.length;
+      this.bytes += chunk.length;
       yield chunk;
     }
-    return { start, end: this.#bytes, sha256: hash.digest('hex') };
+    return { start, end: this.bytes, sha256: hash.digest('hex') };
   }
 
   end(manifest: Manifest): Buffer {
     const text = Buffer.from(`${JSON.stringify({ version: this.#version, ...manifest })}\n`);
     const length = Buffer.alloc(4);
     length.writeUInt32LE(text.length);
-    this.#bytes += text.length + TRAILER_BYTES;
+    this.bytes += text.length + TRAILER_BYTES;
     return Buffer.concat([text, length, sha256().update(text).digest(), END_MAGIC]);
   }
 }

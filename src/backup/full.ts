@@ -15,7 +15,7 @@ import { FileWriter } from './file.ts';
 import { causeText, demandComplete, standbyTextOf } from './incomplete.ts';
 import type { FullManifest, Mark, ReadEntry } from './manifest.ts';
 import type { Chunks, Place } from './places/place.ts';
-import { hashText, headIn, useHelper } from './replica.ts';
+import { hashText, useHelper } from './replica.ts';
 import type { Source } from './source.ts';
 
 /** Enough for the header of a snapshot file and its HEAD block, with the most members and epochs. */
@@ -79,13 +79,10 @@ export async function writeFull(
     yield writer.header;
     for (let group = 0; group < job.groups; group++) {
       const { pieces, time } = await snapshotOf(group);
-      const heads: (SnapshotHead | null)[] = [];
       const catalog = new CatalogScan();
-      const section = yield* writer.section(
-        noteFirst(catalog.watch(pieces, group), (it) => heads.push(headIn(it, group))),
-      );
-      const state = stateOf(heads[0] ?? null, time);
-      const { lineage } = heads[0]!;
+      const section = yield* writer.section(catalog.watch(pieces, group));
+      const state = stateOf(catalog.head, time);
+      const { lineage } = catalog.head!;
       const hasLineage = origin === 'recover' && lineage.length > 0;
       groups.push({ ...state, ...(hasLineage && { lineage }), ...section });
       const found = incompletenessIn(catalog);
@@ -102,15 +99,6 @@ export async function writeFull(
   }
   await place.write(name, chunks());
   return { manifest, bytes: writer.bytes, standby };
-}
-
-async function* noteFirst(pieces: Chunks, note: (first: Uint8Array) => void) {
-  let isFirst = true;
-  for await (const piece of pieces) {
-    if (isFirst) note(piece);
-    isFirst = false;
-    yield piece;
-  }
 }
 
 function stateOf(head: SnapshotHead | null, time: number) {

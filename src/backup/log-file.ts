@@ -42,6 +42,10 @@ export const isWithin = (inner: LogRange, outer: LogRange): boolean =>
   inner.from >= outer.from &&
   inner.time <= outer.time;
 
+/** The last index up to which files that are sorted by their start continue `index` without a hole. */
+export const reachOf = (logs: readonly LogRange[], index: number): number =>
+  logs.reduce((end, log) => (log.after <= end ? Math.max(end, log.index) : end), index);
+
 /** Of one group's files, those that are not within another, oldest first. */
 export function outermost(logs: readonly LogFile[]): LogFile[] {
   const kept: LogFile[] = [];

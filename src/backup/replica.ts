@@ -26,9 +26,9 @@ import { bestImplementation } from '../runtime/native/choice.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { type Archive, type Full, inOrder, type LogFile } from './archive.ts';
 import { heapWarning, replayEntry } from './entries/guard.ts';
-import { BackupError, damaged, expecting } from './failure.ts';
+import { BackupError, damaged, expecting, unreadable } from './failure.ts';
 import { isOfOtherHistory, otherHistoryText } from './joining.ts';
-import { listLogs, openLog, outermost, timesIn } from './log-file.ts';
+import { listLogs, openLog, outermost, reachOf, timesIn } from './log-file.ts';
 import type { ReadEntry } from './manifest.ts';
 import type { Chunks } from './places/place.ts';
 import { type GroupPlan, stateIn } from './timeline.ts';
@@ -183,10 +183,7 @@ export async function replay(replica: Replica, job: Replay): Promise<void> {
     if (gone === undefined) return;
     const tried = new Set(logs.map(({ name }) => name));
     logs = neededOf(await listLogs(job.archive, state.config.group));
-    const reach = logs.reduce(
-      (most, { after, index }) => (after <= most ? Math.max(most, index) : most),
-      state.appliedIndex as number,
-    );
+    const reach = reachOf(logs, state.appliedIndex);
     if (reach < end || logs.every(({ name }) => tried.has(name))) throw gone;
   }
 }
@@ -223,9 +220,7 @@ export async function loadBase(archive: Archive, plan: GroupPlan, progress: Prog
   let replica: Replica | BackupError | null = null;
   for (const base of plan.bases) {
     if (replica !== null) progress.say(`note: ${replica.detail}; trying an older snapshot`);
-    replica = await load(base).catch(
-      expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND'),
-    );
+    replica = await load(base).catch(unreadable);
     if (replica instanceof Replica) break;
   }
   if (!(replica instanceof Replica)) throw replica;

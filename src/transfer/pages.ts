@@ -15,6 +15,7 @@ import {
   type StreamGroup,
   type StreamHead,
 } from './parts.ts';
+import { fieldOf, replyAt } from './redis/survey.ts';
 
 export const PAGE_ELEMENTS = 1000;
 export const PAGE_BYTES = 1024 * 1024;
@@ -35,6 +36,17 @@ export const hasChanged = (reply: RespReply): boolean =>
 
 /** A cluster may list a key above the limit, and refuse commands that name it. */
 export const isKeyRefused = (reply: RespReply): boolean => codeOf(reply) === 'KEY_TOO_LARGE';
+
+/** Sends a pipeline. Any error but a change of type or a refused key ends the transfer. */
+export async function askAboutKeys(server: Server, commands: Commands): Promise<RespReply[]> {
+  if (commands.length === 0) return [];
+  const replies = await server.send(commands);
+  const at = replies.findIndex(
+    (reply) => reply.kind === '-' && !hasChanged(reply) && !isKeyRefused(reply),
+  );
+  if (at >= 0) throw server.refusalOf(`${commands[at]![0]}`, replies[at]!);
+  return replies;
+}
 
 export const valuesOf = ({ items }: RespReply): Uint8Array[] => items.map(({ value }) => value!);
 
@@ -169,21 +181,21 @@ export class Pages {
     const waiting: Uint8Array[] = [];
     // The groups come first, so that none is ahead of the last id.
     for (const group of (await this.#ask(() => ['XINFO', 'GROUPS', this.#key])).items) {
-      const name = fieldOf(group, 'name')!.value!;
+      const name = replyAt(group, 'name')!.value!;
       const consumers = await this.#ask(() => ['XINFO', 'CONSUMERS', this.#key, name]);
       groups.push({
         name,
-        lastId: textIn(group, 'last-delivered-id')!,
-        entriesRead: textIn(group, 'entries-read'),
-        consumers: consumers.items.map((consumer) => fieldOf(consumer, 'name')!.value!),
+        lastId: fieldOf(group, 'last-delivered-id')!,
+        entriesRead: fieldOf(group, 'entries-read'),
+        consumers: consumers.items.map((consumer) => replyAt(consumer, 'name')!.value!),
       });
-      if (textIn(group, 'pending') !== '0') waiting.push(name);
+      if (fieldOf(group, 'pending') !== '0') waiting.push(name);
     }
     const info = await this.#ask(() => ['XINFO', 'STREAM', this.#key]);
     const head = {
-      lastId: textIn(info, 'last-generated-id')!,
-      entriesAdded: textIn(info, 'entries-added'),
-      maxDeletedId: textIn(info, 'max-deleted-entry-id'),
+      lastId: fieldOf(info, 'last-generated-id')!,
+      entriesAdded: fieldOf(info, 'entries-added'),
+      maxDeletedId: fieldOf(info, 'max-deleted-entry-id'),
       groups,
       ...idempotenceIn(info),
     };
@@ -227,12 +239,12 @@ export class Pages {
 
 /** No command lists the messages that a stream remembers. */
 function idempotenceIn(info: RespReply): Pick<StreamHead, 'idempotence'> {
-  if (textIn(info, 'idmp-duration') === null) return {};
+  if (fieldOf(info, 'idmp-duration') === null) return {};
   const settings = {
-    seconds: Number(textIn(info, 'idmp-duration')),
-    size: Number(textIn(info, 'idmp-maxsize')),
-    added: BigInt(textIn(info, 'iids-added') ?? 0),
-    duplicates: BigInt(textIn(info, 'iids-duplicates') ?? 0),
+    seconds: Number(fieldOf(info, 'idmp-duration')),
+    size: Number(fieldOf(info, 'idmp-maxsize')),
+    added: BigInt(fieldOf(info, 'iids-added') ?? 0),
+    duplicates: BigInt(fieldOf(info, 'iids-duplicates') ?? 0),
   };
   return isDefaultWindow(settings) ? {} : { idempotence: { ...settings, messages: [] } };
 }
@@ -240,14 +252,4 @@ function idempotenceIn(info: RespReply): Pick<StreamHead, 'idempotence'> {
 function takeUpTo<Item extends { readonly id: string }>(pager: Pager<Item>, bound: bigint): Item[] {
   const count = pager.items.findIndex(({ id }) => idNumber(id) > bound);
   return pager.items.splice(0, count < 0 ? pager.items.length : count);
-}
-
-/** Finds a value by its name in a reply of alternating names and values. */
-function fieldOf({ items }: RespReply, name: string): RespReply | undefined {
-  return items.find((_, at) => at % 2 === 1 && textOf(items[at - 1]!) === name);
-}
-
-function textIn(reply: RespReply, name: string): string | null {
-  const field = fieldOf(reply, name);
-  return field === undefined ? null : textOf(field);
 }

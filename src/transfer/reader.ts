@@ -12,6 +12,7 @@ import type { Progress } from '../terminal/progress.ts';
 import type { Commands } from './connection.ts';
 import { FieldTimes } from './field-times.ts';
 import {
+  askAboutKeys,
   hasChanged,
   isKeyRefused,
   KeyChanged,
@@ -150,7 +151,7 @@ export class KeyReader {
 
   async *#names(pattern: Uint8Array, ...options: string[]): AsyncGenerator<Uint8Array[]> {
     const words = ['MATCH', pattern, 'COUNT', `${PAGE_KEYS}`, ...options];
-    yield* scannedKeys((commands) => this.#ask(commands), words);
+    yield* scannedKeys((commands) => askAboutKeys(this.#server, commands), words);
   }
 
   /** Keys that are missing are left out. */
@@ -173,13 +174,22 @@ export class KeyReader {
     yield await this.#fill(batch, small);
   }
 
+  /** Returns those of the keys that do not exist. Another master of a Redis Cluster answers with MOVED. */
+  async missing(keys: readonly Uint8Array[]): Promise<Uint8Array[]> {
+    const replies = await this.#server.send(keys.map((key) => ['EXISTS', key]));
+    return keys.filter((_, at) => textOf(replies[at]!) === '0');
+  }
+
   /** Reads a key's expiry. For a large key, call it after the last part. */
   async expiryOf(key: Uint8Array): Promise<Expiry | null | 'gone'> {
-    return this.#expiryIn(await this.#ask(this.#askingExpiry(key)));
+    return this.#expiryIn(await askAboutKeys(this.#server, this.#askingExpiry(key)));
   }
 
   async #measure(keys: readonly Uint8Array[], skipped: Skipped[]): Promise<Found[]> {
-    const lengths = await this.#ask(keys.map((key) => ['STRLEN', key]));
+    const lengths = await askAboutKeys(
+      this.#server,
+      keys.map((key) => ['STRLEN', key]),
+    );
     const strings: Found[] = [];
     const others: number[] = [];
     for (const [at, key] of keys.entries()) {
@@ -188,9 +198,12 @@ export class KeyReader {
       if (fits) strings.push({ key, type: 'string', length: 1, bytes });
       else others.push(at);
     }
-    const types = (await this.#ask(others.map((at) => ['TYPE', keys[at]!]))).map((reply) =>
-      isKeyRefused(reply) ? 'key' : textOf(reply),
-    );
+    const types = (
+      await askAboutKeys(
+        this.#server,
+        others.map((at) => ['TYPE', keys[at]!]),
+      )
+    ).map((reply) => (isKeyRefused(reply) ? 'key' : textOf(reply)));
     const collections: { key: Uint8Array; type: KeyType }[] = [];
     for (const [row, at] of others.entries()) {
       const [key, type] = [keys[at]!, types[row]!];
@@ -224,7 +237,10 @@ export class KeyReader {
   /** Some hosted servers refuse MEMORY. */
   async #measureCollections(keys: readonly Pick<Found, 'key' | 'type'>[]): Promise<Found[]> {
     if (keys.length === 0) return [];
-    const lengths = await this.#ask(keys.map(({ key, type }) => [LENGTHS.get(type)!, key]));
+    const lengths = await askAboutKeys(
+      this.#server,
+      keys.map(({ key, type }) => [LENGTHS.get(type)!, key]),
+    );
     const memory = await this.#server.send(keys.map(({ key }) => ['MEMORY', 'USAGE', key]));
     return keys.map(({ key, type }, at) => {
       const length = Number(textOf(lengths[at]!)) || 0;
@@ -248,7 +264,7 @@ export class KeyReader {
       READS[type]!(key),
       ...this.#askingExpiry(key),
     ]);
-    const replies = await this.#ask(commands);
+    const replies = await askAboutKeys(this.#server, commands);
     const width = commands.length / simple.length;
     const hashes: (Found & { part: HashPart; expiry: Expiry | null | 'gone' })[] = [];
     for (const [row, found] of simple.entries()) {
@@ -295,17 +311,6 @@ export class KeyReader {
     if (times.includes(-1n)) return null;
     const leftMs = remaining ? times[0]! : times[0]! - BigInt(Date.now());
     return { leftMs, readAt: performance.now(), at: exact ? times.at(-1)! : null };
-  }
-
-  /** Any error but a change of type or a refused key ends the transfer. */
-  async #ask(commands: Commands): Promise<RespReply[]> {
-    if (commands.length === 0) return [];
-    const replies = await this.#server.send(commands);
-    const at = replies.findIndex(
-      (reply) => reply.kind === '-' && !hasChanged(reply) && !isKeyRefused(reply),
-    );
-    if (at >= 0) throw this.#server.refusalOf(`${commands[at]![0]}`, replies[at]!);
-    return replies;
   }
 }
 

@@ -18,8 +18,8 @@ import {
   readFulls,
   readHead,
 } from '../archive.ts';
-import { BackupError, expecting } from '../failure.ts';
-import { isWithin, listLogs, openLog, outermost } from '../log-file.ts';
+import { BackupError, unreadable } from '../failure.ts';
+import { isWithin, listLogs, openLog, outermost, reachOf } from '../log-file.ts';
 import {
   clockOf,
   type GroupHead,
@@ -34,8 +34,6 @@ import type { ArchiveWriter } from './archive-writer.ts';
 import { KeyChange, merge, mergesOf, rangeOf } from './merge.ts';
 
 const ROUND_EVERY_MS_MAX = 60_000;
-
-const unreadable = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
 
 export interface UpkeepOptions {
   readonly intervalMs: number;
@@ -151,11 +149,7 @@ export class Upkeep {
         continue;
       }
       outer.delete(log);
-      const reach = parts.reduce(
-        (end, it) => (it.after <= end ? Math.max(end, it.index) : end),
-        log.after,
-      );
-      if (opened.code !== 'BACKUP_DAMAGED' || reach < log.index) continue;
+      if (opened.code !== 'BACKUP_DAMAGED' || reachOf(parts, log.after) < log.index) continue;
       // Readers prefer the merged file. The next round merges the parts again.
       await this.#remove([log], signal);
       this.#progress.say(

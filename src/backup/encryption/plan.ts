@@ -4,7 +4,7 @@
  */
 import type { Progress } from '../../terminal/progress.ts';
 import { type Archive, inOrder, type LogFile } from '../archive.ts';
-import { BackupError, expecting } from '../failure.ts';
+import { BackupError, unreadable } from '../failure.ts';
 import { openLog, outermost } from '../log-file.ts';
 import { type GroupPlan, type Plan, stateIn } from '../timeline.ts';
 
@@ -19,10 +19,9 @@ export async function decryptablePlan(plan: Plan, progress: Progress): Promise<P
     return { ...group, bases };
   });
   const logs = groups.flatMap((group) => replayedLogs(archive, group));
-  // The replay deals with these failures, if it comes to such a file.
-  const later = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
+  // The replay deals with an unreadable file, if it comes to one.
   let checked = 0;
-  for await (const opened of inOrder(logs, (file) => openLog(archive, file).catch(later))) {
+  for await (const opened of inOrder(logs, (file) => openLog(archive, file).catch(unreadable))) {
     if (!(opened instanceof BackupError) && opened.keyFault !== null) throw opened.keyFault;
     progress.show('checking the encryption keys of log files', ++checked, logs.length);
   }

@@ -16,10 +16,8 @@ const TEMPORARY = '.apexkv-partial-';
 const ABANDONED_MS = 86_400_000;
 const STATS_AT_ONCE = 256;
 
-const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
-
-function ignoreMissing(error: unknown): null {
-  if (isMissing(error)) return null;
+function ignoreMissing(error: NodeJS.ErrnoException): null {
+  if (error.code === 'ENOENT') return null;
   throw error;
 }
 

@@ -31,7 +31,8 @@ const BATCH_KEYS_MAX = 128;
 const BATCH_BYTES_MAX = 1024 * 1024;
 /** A key that a client changes this often between the read and the write is a conflict. */
 const TRIES_MAX = 5;
-const WORDS = { restored: 'restore', overwritten: 'overwrite', deleted: 'delete' } as const;
+/** What a dry run prints for each outcome. */
+export const WORDS = { restored: 'restore', overwritten: 'overwrite', deleted: 'delete' } as const;
 
 export interface EtcdChoices {
   readonly target: EtcdTarget;

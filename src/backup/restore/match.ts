@@ -24,7 +24,13 @@ import { hasLargePair, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
-import { countEtcdMatches, type EtcdChoices, EtcdRestore, literalStartOf } from './etcd-match.ts';
+import {
+  countEtcdMatches,
+  type EtcdChoices,
+  EtcdRestore,
+  literalStartOf,
+  WORDS,
+} from './etcd-match.ts';
 import { commandsOf } from './fill.ts';
 import { digestOfItem, partsOf } from './parts.ts';
 import { ChangedQueues, isQueueType, mayHoldJobs } from './queues.ts';
@@ -164,9 +170,7 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
         report[verdict]++;
         if (isChange && !isDryRun) await job.written?.add(item.database, item.key, item.endsAt);
         if (verdict === 'conflict' || (isDryRun && isChange)) {
-          const word = { conflict: 'conflict', restored: 'restore', overwritten: 'overwrite' }[
-            verdict
-          ];
+          const word = verdict === 'conflict' ? verdict : WORDS[verdict];
           progress.print(`${word}\t${item.database}\t${printable(item.key)}`);
         }
         progress.show('restoring the keys', ++done, total);

@@ -168,7 +168,6 @@ function asBackupError(error: unknown): never {
 
 /** Runs a bounded number of jobs side by side. The first failure ends it. */
 export class Window {
-  readonly #running = new Set<Promise<void>>();
   readonly #weightMax: number;
   #weight = 0;
   #failure: { readonly error: unknown } | null = null;
@@ -178,31 +177,27 @@ export class Window {
     this.#weightMax = weightMax;
   }
 
+  /** `weight` is a positive integer. */
   async add(weight: number, job: () => Promise<unknown>): Promise<void> {
     await this.#until(() => this.#weight === 0 || this.#weight + weight <= this.#weightMax);
     this.#weight += weight;
-    const running: Promise<void> = job()
-      .then(
-        () => {},
-        (error) => {
-          this.#failure ??= { error };
-        },
-      )
+    void job()
+      .catch((error) => {
+        this.#failure ??= { error };
+      })
       .finally(() => {
         this.#weight -= weight;
-        this.#running.delete(running);
         this.#wake();
       });
-    this.#running.add(running);
   }
 
   drain(): Promise<void> {
-    return this.#until(() => this.#running.size === 0);
+    return this.#until(() => this.#weight === 0);
   }
 
   async #until(isReached: () => boolean): Promise<void> {
     // A failure is thrown only when the other jobs have ended, so that their counts are final.
-    while (this.#failure === null ? !isReached() : this.#running.size > 0) {
+    while (this.#failure === null ? !isReached() : this.#weight > 0) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

@@ -159,7 +159,7 @@ export async function chooseUsers(
   return chosen;
 }
 
-function sayUsers(progress: Progress, which: string, users: readonly string[]): void {
+export function sayUsers(progress: Progress, which: string, users: readonly string[]): void {
   if (users.length > 0) progress.say(`note: users ${which}: ${users.join(', ')}`);
 }
 

@@ -45,7 +45,7 @@ import { Replica, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
 import { areDiverged, HistoryCheck, type Verdicts, WrongState } from './history-check.ts';
 import { clearHoldings, demandHoldingsFit } from './holdings.ts';
-import { KeyCounter } from './key-counter.ts';
+import { keyCounter } from './key-counter.ts';
 import type { KeyNotes } from './keys.ts';
 import { leftoversOf } from './leftovers.ts';
 import { LogQueue } from './log-queue.ts';
@@ -153,7 +153,7 @@ export class ClusterImporter {
     // The source may have gone back between two snapshots.
     if (tails.length > 1) await this.#origin.tips(isFirst ? undefined : 0, lastEntries());
     if (isFirst) {
-      this.#demandFit();
+      for (const { replica } of tails) demandHoldingsFit(replica.state, fence, this.#progress);
       // Only the snapshots tell of a seal, and the target may have been promoted while they loaded.
       this.#demandUnused(await fence.statuses());
       const logins = guardedCluster(this.#origin.name, tails[0]!.replica.state);
@@ -163,9 +163,9 @@ export class ClusterImporter {
       });
       this.#explain();
     }
-    const counter = new KeyCounter(() => tails.map(({ replica }) => replica.state));
+    const count = keyCounter(tails.map(({ replica }) => replica.state));
     return (sink: CommandSink): Attempt => ({
-      counts: async (): Promise<Counts> => counter.counts(),
+      counts: async (): Promise<Counts> => count(),
       start: () => this.#start(sink, signal),
       tips: async () => {
         const applied = tails.map(({ replica }) => replica.lastEntry);
@@ -244,14 +244,6 @@ export class ClusterImporter {
     return replica;
   }
 
-  /** Throws if the target's groups cannot hold the source's search indexes. */
-  #demandFit(): void {
-    const fence = this.#fence;
-    for (const { state } of this.#tails.map(({ replica }) => replica)) {
-      demandHoldingsFit(state, fence, this.#progress);
-    }
-  }
-
   /** Prints notes on what the standby will lack. Call it before the target is closed. */
   #explain(): void {
     const { state } = this.#tails[0]!.replica;
@@ -295,10 +287,7 @@ export class ClusterImporter {
   async #copy(sink: CommandSink, mirrors: readonly Mirror[]): Promise<void> {
     const tables = this.#tails.flatMap(({ replica }) => replica.state.tables);
     const keys = tables.reduce((sum, it) => sum + (it.database < DATABASES ? it.keys : 0), 0);
-    const {
-      name: source,
-      source: { cluster },
-    } = this.#origin;
+    const [source, { cluster }] = [this.#origin.name, this.#origin.source];
     const etcdKeys = mirrors.reduce((sum, mirror) => sum + mirror.countOtherKeys(), 0);
     const snapshot = { kind: 'snapshot', source, keys, etcdKeys, histories: [cluster] } as const;
     // The reset forgets which users the source had earlier.

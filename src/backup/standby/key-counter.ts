@@ -4,28 +4,22 @@ import { recordsOf } from '../../core/engine/stored-records.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
 
-export class KeyCounter {
-  readonly #states: () => readonly StoreState[];
-  /** Names above the limit stay behind, with a note. They are rare, so the first search usually is the last. */
-  #mayHaveLongKeys = true;
-
-  constructor(states: () => readonly StoreState[]) {
-    this.#states = states;
-  }
-
-  counts(): Counts {
+export function keyCounter(states: readonly StoreState[]): () => Counts {
+  // Names above the limit stay behind, with a note. They are rare, so the first search usually is the last.
+  let mayHaveLongKeys = true;
+  return () => {
     const counts = new Map<number, number>();
     let hasLongKeys = false;
-    for (const table of this.#states().flatMap(({ tables }) => tables)) {
+    for (const table of states.flatMap(({ tables }) => tables)) {
       if (table.database >= DATABASES) continue;
       let { keys } = table;
-      for (const { keyBytes } of this.#mayHaveLongKeys ? recordsOf(table) : []) {
+      for (const { keyBytes } of mayHaveLongKeys ? recordsOf(table) : []) {
         if (keyBytes > KEY_BYTES_MAX) keys--;
       }
       hasLongKeys ||= keys < table.keys;
       counts.set(table.database, keys + (counts.get(table.database) ?? 0));
     }
-    this.#mayHaveLongKeys = hasLongKeys;
+    mayHaveLongKeys = hasLongKeys;
     return counts;
-  }
+  };
 }

@@ -16,10 +16,11 @@ const RETRY_MS = 250;
 const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
 
 export class LogQueue {
+  /** The last entry that has arrived. */
+  end: ReadEntry;
   readonly #source: Source;
   readonly #restarts: RestartCheck;
   readonly #signal: AbortSignal;
-  #end: ReadEntry;
   /** The next entry is the last of `#older`, or else the first of `#newer`. */
   #older: Uint8Array[] = [];
   #newer: Uint8Array[] = [];
@@ -32,16 +33,11 @@ export class LogQueue {
     this.#restarts = restarts;
     this.#source = source;
     this.#signal = signal;
-    this.#end = after;
+    this.end = after;
     this.#run().catch((error) => {
       this.#failure = error;
       this.#wake();
     });
-  }
-
-  /** The last entry that has arrived. */
-  get end(): ReadEntry {
-    return this.#end;
   }
 
   /** Removes and returns the next entry, or returns null if none has arrived yet. */
@@ -67,15 +63,15 @@ export class LogQueue {
   }
 
   async #read(): Promise<void> {
-    const stream = await this.#source.log(this.#end, this.#signal);
+    const stream = await this.#source.log(this.end, this.#signal);
     for await (const chunk of chunksOf(this.#restarts.confirmed(stream))) {
       for (const entry of entriesIn(plain(chunk))) {
         const header = entry && readEntryHeader(entry, 0, entry.length);
-        if (header?.index !== this.#end.index + 1) {
+        if (header?.index !== this.end.index + 1) {
           throw new BackupError('UNAVAILABLE', 'a node sent an invalid entry');
         }
         const { index, term, stamp } = header;
-        this.#end = { group: this.#end.group, index, term, stamp };
+        this.end = { group: this.end.group, index, term, stamp };
         this.#newer.push(entry!);
         this.#bytes += entry!.length;
       }

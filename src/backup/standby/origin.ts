@@ -166,10 +166,6 @@ export class ClusterOrigin implements Origin {
         select: async (database) => {
           connection.database = database;
         },
-        missing: async (keys) => {
-          const replies = await connection.send(keys.map((key) => ['EXISTS', key]));
-          return keys.filter((_, at) => textOf(replies[at]!) === '0');
-        },
       };
     } finally {
       connection.close();

@@ -16,7 +16,7 @@ import type { ClusterConnection } from '../../transfer/connection.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import { keysOf } from '../../transfer/follow/scan.ts';
-import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
+import { CommandSink } from '../../transfer/follow/sink.ts';
 import { demandRoom, noteLimits } from '../../transfer/safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
@@ -140,9 +140,7 @@ async function removeLeases(sink: CommandSink, connection: ClusterConnection): P
     connection.database = database;
     for await (const keys of keysOf(connection, 'leases')) {
       for (const key of keys) {
-        sink.beginUnit(null);
-        sink.add(sink.fence.ring.ownerOf(key, 0, key.length), argumentsOf(['DEL', key]), database);
-        sink.endUnit();
+        sink.write(sink.fence.ring.ownerOf(key, 0, key.length), ['DEL', key], database);
         leases++;
       }
       await sink.room();

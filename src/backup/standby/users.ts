@@ -22,7 +22,7 @@ import type { Fence } from '../../transfer/follow/fence.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { asRecorded, wordsToSetUser } from '../../transfer/safety/open-copy.ts';
 import { adviceAt } from '../../transfer/switch-over/advice.ts';
-import { absentFrom, changedFrom, wouldOpen } from '../restore/users.ts';
+import { absentFrom, changedFrom, sayUsers, wouldOpen } from '../restore/users.ts';
 
 export const usersIn = async (fence: Fence): Promise<string[]> =>
   (await fence.demand(['ACL', 'LIST'])).items.map((it) => asRecorded(textOf(it)!));
@@ -118,10 +118,8 @@ export async function announceUsers(
   const [own, awaiting] = [await usersIn(fence).catch(unlessRefused), await awaitingIn(fence)];
   if (own === null || awaiting === null)
     return progress.say("note: the source's users replace those of the same name");
-  const name = (which: string, users: readonly string[]): void => {
-    if (users.length > 0)
-      progress.say(`note: users of ${fence.name} ${which}: ${users.join(', ')}`);
-  };
+  const name = (which: string, users: readonly string[]): void =>
+    sayUsers(progress, `of ${fence.name} ${which}`, users);
   const others = absentFrom(awaiting, own).filter((it) => it !== DEFAULT_USER);
   const lines = step === 'promotion' ? promotedLines({ own, awaiting }) : awaiting;
   const keeping = lines.filter((line, at) => line !== awaiting[at]);

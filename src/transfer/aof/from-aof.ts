@@ -31,14 +31,8 @@ export class AofImport {
   }
 
   get summary(): string {
-    const sum = (of: (file: AofFile) => number) => this.#files.reduce((all, it) => all + of(it), 0);
-    return `${countText(
-      sum(({ keys }) => keys),
-      'key',
-    )} and ${countText(
-      sum(({ commands }) => commands),
-      'command',
-    )}`;
+    const sum = (of: 'keys' | 'commands') => this.#files.reduce((all, it) => all + it[of], 0);
+    return `${countText(sum('keys'), 'key')} and ${countText(sum('commands'), 'command')}`;
   }
 
   async check(skipsCutTail: boolean): Promise<void> {

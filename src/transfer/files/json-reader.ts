@@ -47,55 +47,48 @@ export async function* readJsonLines(
   declarations: Declaration[] = [],
   onLost = (): void => {},
 ): AsyncGenerator<ReadRecord> {
-  const parser = new LineParser(note, declarations, onLost);
+  const parser = new KeyLines(note);
+  function parse(given: string, line: number): ReadRecord[] {
+    // This also drops the byte-order mark of a file that was appended.
+    const text = given.trim();
+    if (text === SAVED_WRITES_MARK) onLost();
+    else if (LOST.test(text)) {
+      onLost();
+      note('lost', `line ${line} and the others with "lost" are left out; apply them by hand`);
+    } else if (DECLARATION.test(text)) {
+      declarations.push(atLine(line, () => declarationOf(text, note)));
+    } else if (text !== '') return [parser.read(text, line)];
+    return [];
+  }
   let line = 1;
   let rest = '';
   for await (const chunk of file.chunks()) {
     const lines = chunk.split('\n');
     lines[0] = rest + lines[0];
     rest = lines.pop()!;
-    for (const text of lines) yield* parser.parse(text, line++);
+    for (const text of lines) yield* parse(text, line++);
     if (rest.length > LINE_LENGTH_MAX) throw new FileFault('it has over 128 MiB', line);
   }
-  yield* parser.parse(rest, line);
+  yield* parse(rest, line);
   parser.end();
 }
 
-class LineParser {
+/** Reads the lines that hold keys. */
+class KeyLines {
   readonly #note: Note;
-  readonly #declarations: Declaration[];
-  readonly #onLost: () => void;
   /** The previous record, if the next line must continue its key. */
   #open: ReadRecord | null = null;
   #stream: StreamLines;
 
-  constructor(note: Note, declarations: Declaration[], onLost: () => void) {
-    this.#onLost = onLost;
-    this.#declarations = declarations;
+  constructor(note: Note) {
     this.#note = note;
     this.#stream = new StreamLines(note);
   }
 
-  parse(given: string, line: number): ReadRecord[] {
-    // This also drops the byte-order mark of a file that was appended.
-    const text = given.trim();
-    if (text === '') return [];
-    if (text === SAVED_WRITES_MARK || LOST.test(text)) {
-      this.#onLost();
-      if (text === SAVED_WRITES_MARK) return [];
-      this.#note(
-        'lost',
-        `line ${line} and the others with "lost" are left out; apply them by hand`,
-      );
-      return [];
-    }
-    if (DECLARATION.test(text)) {
-      this.#declarations.push(atLine(line, () => declarationOf(text, this.#note)));
-      return [];
-    }
+  read(text: string, line: number): ReadRecord {
     const record = atLine(line, () => this.#recordOf(new Fields(jsonOf(text), 'the line'), line));
     this.#open = record.end === 'more' ? record : null;
-    return [record];
+    return record;
   }
 
   end(): void {

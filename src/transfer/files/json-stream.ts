@@ -1,6 +1,7 @@
 /** Reads the lines of one stream. It refuses all that the cluster would refuse halfway. */
 
 import { I64_MAX } from '../../base/text.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
 import { DEFAULT_WINDOW, WINDOW_MAX } from '../../core/rdb/parts.ts';
 import {
   type Idempotence,
@@ -13,9 +14,7 @@ import {
   type StreamPart,
 } from '../parts.ts';
 import { bytesOf, Fields, fieldsAndValuesOf, type Json, listOf } from './json-values.ts';
-import { bufferOf, FileFault, type Note, shown, timeIn } from './records.ts';
-
-const nameOf = (bytes: Uint8Array): string => bufferOf(bytes).toString('latin1');
+import { FileFault, type Note, shown, timeIn } from './records.ts';
 
 export class StreamLines {
   readonly #note: Note;
@@ -42,14 +41,14 @@ export class StreamLines {
     if (entriesAdded !== null && BigInt(entriesAdded) < this.#entries) {
       throw new FileFault('"entriesAdded" is less than the number of entries');
     }
-    const stray = pending.find(({ group }) => !this.#groups.has(nameOf(group)));
+    const stray = pending.find(({ group }) => !this.#groups.has(latin1(group)));
     if (stray !== undefined) throw new FileFault(`the group of ${stray.id} is not in "groups"`);
     return { type: 'stream', head, entries, pending };
   }
 
   #begin(head: StreamHead): void {
     this.#head = head;
-    this.#groups = new Set(head.groups.map(({ name }) => nameOf(name)));
+    this.#groups = new Set(head.groups.map(({ name }) => latin1(name)));
     if (this.#groups.size < head.groups.length) throw new FileFault('two groups have one name');
     if (idNumber(head.maxDeletedId ?? '0-0') > idNumber(head.lastId)) {
       throw new FileFault('"maxDeletedId" is beyond "lastId"');

@@ -17,7 +17,7 @@ import { Additions, partsAround } from '../additions.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
 import { type Carriers, carriersIn, leftOutText } from '../holdings.ts';
-import { KeyChanged } from '../pages.ts';
+import { KeyChanged, type Server } from '../pages.ts';
 import type { Part } from '../parts.ts';
 import {
   CHANGED,
@@ -55,6 +55,7 @@ export class FileExport {
   readonly #progress: Progress;
   /** The writer of CSV, or null if the format is JSON lines. */
   readonly #csv: CsvWriter | null;
+  readonly #server: Server;
   readonly #reader: KeyReader;
   /** The number of keys to export, or 0 if it is unknown. */
   #total = 0;
@@ -65,14 +66,12 @@ export class FileExport {
     this.#csv = csv;
     this.#progress = progress;
     const reason = csv && 'CSV holds only strings; use --format jsonl';
-    this.#reader = new KeyReader(
-      { send: (commands) => connection.send(commands), refusalOf },
-      {
-        tells: { remaining: false, exact: true },
-        whyNoCollections: reason,
-        note: (text) => progress.say(`note: ${text}`),
-      },
-    );
+    this.#server = { send: (commands) => connection.send(commands), refusalOf };
+    this.#reader = new KeyReader(this.#server, {
+      tells: { remaining: false, exact: true },
+      whyNoCollections: reason,
+      note: (text) => progress.say(`note: ${text}`),
+    });
   }
 
   async run(selection: Selection, write: Write): Promise<void> {
@@ -111,8 +110,7 @@ export class FileExport {
     if (this.#csv === null) this.#additions = await this.#readAdditions(selection);
     for (const [db, scope] of await this.#scopes(selection, readable)) {
       connection.database = db;
-      const search = { connection, readable, scope, refusalOf };
-      const attached = await attachedKeys(search);
+      const attached = await attachedKeys({ server: this.#server, readable, db, scope });
       const shortfall = await findShortfall(
         () => scope.count(this.#reader, this.#progress),
         () => this.#writeDatabase(scope, attached, write),

@@ -132,7 +132,7 @@ export class Comparison {
   /** Operators may want other settings, so these do not count as differences. */
   async #compareSettings(source: ClusterConnection): Promise<void> {
     const { fence } = this.#sides;
-    const wanted = await settingsIn(inTurn(asking(source)));
+    const wanted = await settingsIn(askingInTurn(source));
     const notes = areComplete(wanted)
       ? settingsNotes(differencesOf(wanted, await settingsIn(askingThrough(fence))), fence)
       : ['note: settings are not compared; that needs the right `admin`'];
@@ -220,7 +220,7 @@ export class Comparison {
     const pages = keysOf(this.#sides.connection, 'all');
     for (let page = await pages.next(), seen = 0; !page.done; ) {
       const keys = page.value;
-      const [next, missing] = await Promise.all([pages.next(), source.missing(keys)]);
+      const [next, missing] = await Promise.all([pages.next(), source.reader.missing(keys)]);
       for (const key of missing) this.#suspects.add(latin1(key));
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
       [page, seen] = [next, seen + keys.length];
@@ -328,11 +328,6 @@ async function* pagesOf(
   }
 }
 
-const asking =
-  (connection: ClusterConnection): Ask =>
-  async (words) =>
-    (await connection.send([words])).find(({ kind }) => kind !== '-') ?? null;
-
 const digestsIn = (stamps: Stamps): Digests =>
   new Map([...stamps].map(([key, value]) => [key, { type: 'listed', value, expiry: null }]));
 
@@ -348,11 +343,11 @@ export function readerOf(connection: ClusterConnection, progress: Progress): Key
 }
 
 /** A connection takes one request at a time. */
-function inTurn(ask: Ask): Ask {
+function askingInTurn(connection: ClusterConnection): Ask {
   let latest: Promise<unknown> = Promise.resolve();
-  return (words) => {
-    const reply = latest.then(() => ask(words));
-    latest = reply;
-    return reply;
+  return async (words) => {
+    const replies = latest.then(() => connection.send([words]));
+    latest = replies;
+    return (await replies).find(({ kind }) => kind !== '-') ?? null;
   };
 }

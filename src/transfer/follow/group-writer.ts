@@ -27,13 +27,14 @@ export class GroupWriter implements BatchSender {
   readonly batcher: Batcher = new Batcher(this);
   /** The marks that the group has stored. */
   stored: Marks;
+  /** The number of units that the group has confirmed. */
+  storedUnits = 0;
   /** Each batch gets a higher revision than this. */
   revisionFloor = 0;
   readonly #fence: Fence;
   readonly #attempt: string;
   /** The latest marks, including those of units that are on their way. */
   readonly #marks: Map<string, Mark>;
-  #storedUnits = 0;
   /** The mark of each unit after the stored ones. */
   readonly #unstored: (Mark | null)[] = [];
 
@@ -43,11 +44,6 @@ export class GroupWriter implements BatchSender {
     this.#fence = fence;
     this.#attempt = status.attempt;
     this.#marks = new Map(status.marks);
-  }
-
-  /** The number of units that the group has confirmed. */
-  get storedUnits(): number {
-    return this.#storedUnits;
   }
 
   markOf(source: string): Mark | undefined {
@@ -91,13 +87,13 @@ export class GroupWriter implements BatchSender {
       if (code !== 'REPEATED') throw failureOf(refusal);
     }
     this.stored = this.#marksAt(to);
-    this.#storedUnits += this.#unstored.splice(0, Math.max(0, to - this.#storedUnits)).length;
+    this.storedUnits += this.#unstored.splice(0, Math.max(0, to - this.storedUnits)).length;
     return 'applied';
   }
 
   /** The marks after the first `units` units, or the stored ones if those are later. */
   #marksAt(units: number): Marks {
-    const count = units - this.#storedUnits;
+    const count = units - this.storedUnits;
     assert(count <= this.#unstored.length, 'internal', 'a unit has bypassed its writer');
     const marks = new Map(this.stored);
     for (let unit = 0; unit < count; unit++) {

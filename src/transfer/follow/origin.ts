@@ -5,6 +5,7 @@ import type { Mark, Marks, Tip } from '../../core/switch-over/marks.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { KeyReader } from '../reader.ts';
 import type { Counts } from '../safety/counts.ts';
+import type { Named } from '../switch-over/advice.ts';
 import type { Fence } from './fence.ts';
 
 /** The keys of one source. */
@@ -16,16 +17,10 @@ export interface OriginKeys {
   /** The reader of the selected database. */
   readonly reader: KeyReader;
   select(database: number): Promise<void>;
-  /** Returns the given keys that belong to this source, but do not exist there. */
-  missing(keys: readonly Uint8Array[]): Promise<Uint8Array[]>;
 }
 
 /** What the importer's loop and a cut-over need of any source. */
-export interface Followed {
-  /** The source's name in messages. */
-  readonly name: string;
-  /** Formats a difference of offsets. By default offsets count bytes. */
-  readonly distanceText?: (offsets: number) => string;
+export interface Followed extends Pick<Named, 'name' | 'distanceText'> {
   tips(): Promise<Tip[]>;
   /** Only a cluster has this. It tells what the source knows of the entry that a mark names. */
   readonly historyAt?: (mark: Mark) => Promise<HistoryAnswer>;

@@ -72,7 +72,7 @@ export class CommandSink {
     // The audit trail records each flush, so none is sent where there is nothing to remove.
     const hasKeys = await this.#hasKeys();
     const hasLibraries = hasKeys || (await this.#hasLibraries());
-    const needsFlush = hasKeys || (await this.#hasSearchIndexes());
+    const needsFlush = hasKeys || (await this.fence.searchIndexes()).length > 0;
     this.#reached.clear();
     this.beginUnit(null);
     for (const writer of this.#writers) {
@@ -90,10 +90,6 @@ export class CommandSink {
     if ((await this.fence.statuses()).every(({ isEmpty }) => isEmpty)) return false;
     // The group may hold only etcd's keys, which FLUSHALL leaves.
     return totalOf(await countsOf(this.fence)) > 0;
-  }
-
-  async #hasSearchIndexes(): Promise<boolean> {
-    return (await this.fence.searchIndexes()).length > 0;
   }
 
   async #hasLibraries(): Promise<boolean> {

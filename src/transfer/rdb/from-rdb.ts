@@ -10,12 +10,12 @@ import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
-import type { ReadRecord } from '../files/records.ts';
+import { FileFault, type ReadRecord } from '../files/records.ts';
 import { isModuleType } from '../follow/module-data.ts';
 import { isOneValue, type Part, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
 import type { RdbFile } from './rdb-file.ts';
-import { StreamTails } from './stream-tails.ts';
+import { tailsIn } from './stream-tails.ts';
 
 const NOTHING: Part = { type: 'string', value: new Uint8Array(0) };
 const NAME_BYTES_SHOWN = 256;
@@ -44,7 +44,7 @@ export class RdbRecords implements RecordSource {
   }
 
   async *records(pass: Pass): AsyncGenerator<ReadRecord> {
-    const tails = new StreamTails(this.#file);
+    const tails = tailsIn(this.#file);
     /** The pages of the current key, or null if the key is left out. */
     let pages: KeyPages | null = null;
     let offsetBefore = 0;
@@ -56,7 +56,8 @@ export class RdbRecords implements RecordSource {
         offsetBefore = offset;
         for (const event of events) {
           if (event.kind === 'key') {
-            const tail = event.type === 'stream' ? await tails.next() : null;
+            const tail = event.type === 'stream' ? (await tails.next()).value : null;
+            if (tail === undefined) throw new FileFault('it has changed while it was read');
             pages = this.#takes(event, pass) ? new KeyPages(event, tail) : null;
           } else if (event.kind === 'library' || event.kind === 'module') this.#note(event, pass);
           else if (pages !== null && event.kind !== 'selected') {
@@ -74,7 +75,7 @@ export class RdbRecords implements RecordSource {
         this.#progress.show(pass.label, position, this.#file.size, sizeText);
       }
     } finally {
-      await tails.close();
+      await tails.return();
     }
   }
 

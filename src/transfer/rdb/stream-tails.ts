@@ -4,7 +4,6 @@
  * An import needs them before the entries. So a second reader goes ahead, as far as it is asked.
  */
 import type { Counters, Produced, StreamId } from '../../core/rdb/parts.ts';
-import { FileFault } from '../files/records.ts';
 import { idText, type PendingEntry, type StreamHead } from '../parts.ts';
 import type { RdbFile } from './rdb-file.ts';
 
@@ -18,26 +17,8 @@ export interface Tail {
   readonly pending: Pending[];
 }
 
-export class StreamTails {
-  readonly #tails: AsyncGenerator<Tail>;
-
-  constructor(file: RdbFile) {
-    this.#tails = tailsIn(file);
-  }
-
-  /** Returns the tail of the next stream. Call it once for each stream. */
-  async next(): Promise<Tail> {
-    const next = await this.#tails.next();
-    if (next.done === true) throw new FileFault('it has changed while it was read');
-    return next.value;
-  }
-
-  async close(): Promise<void> {
-    await this.#tails.return(undefined);
-  }
-}
-
-async function* tailsIn(file: RdbFile): AsyncGenerator<Tail> {
+/** Yields one tail for each stream. */
+export async function* tailsIn(file: RdbFile): AsyncGenerator<Tail, void> {
   let counters: Counters | null = null;
   let groups: (StreamHead['groups'][number] & { consumers: Uint8Array[] })[] = [];
   let pending: Pending[] = [];

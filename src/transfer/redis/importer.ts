@@ -115,20 +115,15 @@ class RedisAttempt implements Attempt {
   readonly #sink: CommandSink;
   readonly #progress: Progress;
   readonly #note: ReturnType<typeof notesOn>;
-  readonly #isForced: boolean;
-  readonly #followsFlushes: boolean;
+  readonly #terms: Terms;
   /** The link to each master, by the name of its source. */
   readonly #links = new Map<string, ReplicaLink>();
   readonly #files: FileHandle[] = [];
   readonly #masters: readonly Master[];
-  readonly #needsSnapshot: boolean;
-  #isClosed = false;
 
   constructor(origin: RedisOrigin, sink: CommandSink, progress: Progress, terms: Terms) {
-    this.#isForced = terms.isForced;
-    this.#followsFlushes = terms.followsFlushes;
+    this.#terms = terms;
     this.#masters = terms.masters;
-    this.#needsSnapshot = terms.needsSnapshot;
     this.#origin = origin;
     this.#sink = sink;
     this.#progress = progress;
@@ -137,7 +132,6 @@ class RedisAttempt implements Attempt {
   }
 
   close(): void {
-    this.#isClosed = true;
     for (const link of this.#links.values()) link.close();
     for (const file of this.#files.splice(0)) void file.close();
   }
@@ -145,7 +139,7 @@ class RedisAttempt implements Attempt {
   async start(): Promise<Promise<void>[]> {
     // Even an attempt to resume may make Redis take a snapshot.
     const indexes = await this.#readIndexes();
-    const resumed = this.#needsSnapshot ? null : await this.#resume();
+    const resumed = this.#terms.needsSnapshot ? null : await this.#resume();
     if (resumed !== null) this.#progress.say('going on from the stored position');
     const starts = resumed ?? (await this.#copy(indexes));
     return this.#masters.map((master, at) => this.#stream(master, starts[at]!));
@@ -177,7 +171,7 @@ class RedisAttempt implements Attempt {
   async #empty(histories: readonly string[]): Promise<void> {
     const [source, keys] = [this.#origin.name, totalOf(await this.counts())];
     await this.#sink.reset(
-      this.#isForced ? { kind: 'forced' } : { kind: 'snapshot', source, keys, histories },
+      this.#terms.isForced ? { kind: 'forced' } : { kind: 'snapshot', source, keys, histories },
     );
   }
 
@@ -215,7 +209,7 @@ class RedisAttempt implements Attempt {
         progress.show(label, bytes, total, sizeText);
       });
       this.#files.push(handle);
-      if (this.#isClosed) this.close();
+      if (this.#terms.signal.aborted) this.close();
       const mark = {
         source: master.source,
         history: link.history,
@@ -255,7 +249,7 @@ class RedisAttempt implements Attempt {
       try {
         for await (const chunk of link.commands()) await stream.feed(chunk, beforeFlush);
       } catch (error) {
-        if (!(error instanceof LinkLost) || this.#isClosed) throwFault(error);
+        if (!(error instanceof LinkLost) || this.#terms.signal.aborted) throwFault(error);
         this.#progress.say(`note: ${(error as Error).message} Trying again.`);
       }
       mark = stream.mark;
@@ -267,7 +261,7 @@ class RedisAttempt implements Attempt {
   async #guardFlush({ isInCluster }: Master, { mark, changes }: Unit): Promise<void> {
     const sink = this.#sink;
     const hasBegun = sink.fence.groups.some((group) => sink.has(group, mark));
-    if (!this.#followsFlushes && !hasBegun) {
+    if (!this.#terms.followsFlushes && !hasBegun) {
       await sink.drain();
       const flushes = changes.filter(isFlush);
       const isOfAll = flushes.some(({ command }) => command.name === 'flushall');
@@ -296,7 +290,7 @@ class RedisAttempt implements Attempt {
         this.#progress.say(`going on with Redis at ${addressText(master.address)}`);
         return master;
       } catch (error) {
-        if (!isPassing(error) || this.#isClosed) throw error;
+        if (!isPassing(error) || this.#terms.signal.aborted) throw error;
       }
     }
   }
@@ -311,7 +305,7 @@ class RedisAttempt implements Attempt {
       this.#progress.say(`replicating from the ${role} at ${addressText(feeder)}${why}`);
     }
     this.#links.set(source, link);
-    if (this.#isClosed) link.close();
+    if (this.#terms.signal.aborted) link.close();
     return link;
   }
 

@@ -212,11 +212,6 @@ export class RedisOrigin implements Origin {
           databases: [first, ...others],
           reader: source.reader({ note: () => {} }),
           select: (database) => source.select(database),
-          // Another master of a Redis Cluster answers with MOVED.
-          missing: async (keys) => {
-            const replies = await source.send(keys.map((key) => ['EXISTS', key]));
-            return keys.filter((_, at) => textOf(replies[at]!) === '0');
-          },
         };
       } finally {
         source.close();

@@ -36,17 +36,12 @@ async function logIn(server: Source, { password, sentinelPassword }: RedisAccess
 }
 
 async function masterAt(sentinel: Source, wanted: string | null): Promise<Address> {
-  const name = wanted ?? (await onlyMasterAt(sentinel));
-  const [reply] = await sentinel.ask([['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name]]);
+  const names = wanted === null ? await namesAt(sentinel) : [wanted];
+  if (names.length !== 1) throw choiceAmong(sentinel, names);
+  const [reply] = await sentinel.ask([['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', ...names]]);
   const [host, port] = reply!.items.map(textOf);
   if (!host) throw choiceAmong(sentinel, await namesAt(sentinel));
   return { host, port: Number(port) };
-}
-
-async function onlyMasterAt(sentinel: Source): Promise<string> {
-  const names = await namesAt(sentinel);
-  if (names.length !== 1) throw choiceAmong(sentinel, names);
-  return names[0]!;
 }
 
 async function namesAt(sentinel: Source): Promise<string[]> {

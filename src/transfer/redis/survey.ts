@@ -14,9 +14,14 @@ export function databasesIn(info: RespReply): Database[] {
   return [...lines].map(([, index, keys]) => ({ index: Number(index), keys: Number(keys) }));
 }
 
-/** Finds a value by its name in a reply of names and values. Returns null if the name is missing. */
-export function fieldOf({ items }: RespReply, name: string): string | null {
-  const value = items.find((_, at) => at % 2 === 1 && textOf(items[at - 1]!) === name);
+/** Finds a value by its name in a reply of alternating names and values. */
+export function replyAt({ items }: RespReply, name: string): RespReply | undefined {
+  return items.find((_, at) => at % 2 === 1 && textOf(items[at - 1]!) === name);
+}
+
+/** The same value as text. Returns null if the name is missing. */
+export function fieldOf(reply: RespReply, name: string): string | null {
+  const value = replyAt(reply, name);
   return value === undefined ? null : textOf(value);
 }
 

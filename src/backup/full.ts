@@ -112,7 +112,7 @@ function stateOf(head: SnapshotHead | null, time: number) {
   const keys = carriersIn(PARTS).reduce((sum, { keysIn }) => sum + (keysIn?.(head) ?? 0), 0);
   const times = { time: Math.max(time, head.logTime), offset: head.clockOffset };
   const { tagPatterns, spreadPrefixes } = head.settings.named;
-  const state = {
+  return {
     group,
     index,
     term,
@@ -121,9 +121,6 @@ function stateOf(head: SnapshotHead | null, time: number) {
     keys,
     revision: head.revision,
     hash: hashText(head),
-  };
-  return {
-    ...state,
     ...(tagPatterns !== '' && { tagPatterns }),
     ...(spreadPrefixes !== '' && { spreadPrefixes }),
   };

@@ -19,6 +19,7 @@ import { BackupError } from './failure.ts';
 import { DIVERGED_TEXT, type GroupEnd, isOfOtherHistory, laterOf } from './joining.ts';
 import {
   clockOf,
+  type Gap,
   type HeadManifest,
   headName,
   isBaseName,
@@ -51,10 +52,8 @@ export interface Period {
   readonly to: number;
 }
 
-export interface Hole extends Period {
+export interface Hole extends Period, Gap {
   readonly group: number;
-  readonly after: number;
-  readonly until: number;
   /** `follow` has recorded it. Otherwise files are missing. */
   readonly isGap: boolean;
 }

@@ -18,7 +18,7 @@ import { EtcdTarget } from '../backup/restore/etcd-target.ts';
 import { RestoreLogin } from '../backup/restore/login.ts';
 import { type MatchReport, type Move, restoreMatching } from '../backup/restore/match.ts';
 import { Target } from '../backup/restore/target.ts';
-import { restoreWhole, type SettingsChange, type WholeReport } from '../backup/restore/whole.ts';
+import { restoreWhole, type WholeReport } from '../backup/restore/whole.ts';
 import { covers, type Plan, planAt, planLatest } from '../backup/timeline.ts';
 import { type Access, asFailure, clientOptionsOf, isDenial } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
@@ -27,7 +27,7 @@ import { HttpCaller } from '../client/http-caller.ts';
 import { revisionsText } from '../client/trail.ts';
 import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
-import { assignmentsIn, settingText } from '../core/setting-table.ts';
+import { assignmentsIn, type SettingValues, settingText } from '../core/setting-table.ts';
 import { listText } from '../operator/groups/texts.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import { askYesOrNo } from '../terminal/question.ts';
@@ -252,7 +252,7 @@ async function restore(
       const secure = async (users: readonly string[]): Promise<void> => {
         if (await login.secure(users)) await target.replaceClient(newClient());
       };
-      const changeSettings = (change: SettingsChange) =>
+      const changeSettings = (change: SettingValues) =>
         configure(http(), login.access, change, timeoutMs);
       const choices = {
         trustsClock: flags.trustClock === true,
@@ -429,7 +429,7 @@ function reportMatch(report: MatchReport, flags: Flags, progress: Progress): voi
 async function configure(
   nodes: readonly Address[],
   access: Access,
-  change: SettingsChange,
+  change: SettingValues,
   timeoutMs: number,
 ) {
   try {

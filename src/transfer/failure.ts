@@ -26,6 +26,12 @@ export const usage = (message: string): TransferFailure => new TransferFailure(E
 export const isPassing = (error: unknown): boolean =>
   error instanceof TransferFailure && error.exit === EXIT.UNAVAILABLE;
 
+/** Turns an outage into null, in a `catch`. It rethrows other errors. */
+export function unlessPassing(error: unknown): null {
+  if (!isPassing(error)) throw error;
+  return null;
+}
+
 /** Turns the cluster's refusal of a command into null, in a `catch`. It rethrows outages and other errors. */
 export function unlessRefused(error: unknown): null {
   if (isPassing(error) || !(error instanceof TransferFailure || error instanceof AccessError))

@@ -55,9 +55,7 @@ export function heapWarning(state: StoreState, entry: Uint8Array): string | null
 
 /** The request that apply has begun last. Null: it is still removing what has expired. */
 function runningIn({ scratch }: StoreState, entry: Uint8Array): EntryRequest | null {
-  for (const request of requestsOf(entry))
-    if (request.keyAt === scratch.command.keyAt) return request;
-  return null;
+  return requestsOf(entry).find(({ keyAt }) => keyAt === scratch.command.keyAt) ?? null;
 }
 
 function entryText(state: StoreState, entry: Uint8Array, request: EntryRequest | null): string {

@@ -55,16 +55,13 @@ export function literalStartOf(pattern: Uint8Array): Uint8Array {
   return latin1Bytes(start.replace(/\\(.)/gs, '$1'));
 }
 
-function* matchesIn(state: StoreState, pattern: Uint8Array): Generator<EtcdItem> {
+function matchesIn(state: StoreState, pattern: Uint8Array): IteratorObject<EtcdItem> {
   const glob = new Glob(pattern);
-  for (const item of etcdItemsOf(state)) if (glob.matches(item.key, 0, item.key.length)) yield item;
+  return etcdItemsOf(state).filter(({ key }) => glob.matches(key, 0, key.length));
 }
 
-export function countEtcdMatches(state: StoreState, pattern: Uint8Array): number {
-  let count = 0;
-  for (const _ of matchesIn(state, pattern)) count++;
-  return count;
-}
+export const countEtcdMatches = (state: StoreState, pattern: Uint8Array): number =>
+  matchesIn(state, pattern).reduce((count) => count + 1, 0);
 
 export class EtcdRestore {
   readonly #job: MatchJob;

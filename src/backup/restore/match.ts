@@ -257,11 +257,8 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   return found === 'missing' ? 'restored' : 'overwritten';
 }
 
-function holdsLargePair(item: Item): boolean {
-  if (item.bytes <= PAIR_BYTES_MAX) return false;
-  for (const words of commandsOf(item)) if (hasLargePair(words)) return true;
-  return false;
-}
+const holdsLargePair = (item: Item): boolean =>
+  item.bytes > PAIR_BYTES_MAX && commandsOf(item).some(hasLargePair);
 
 /** `queue`: the cluster's key differs too, and its type can hold jobs. */
 type Found = 'missing' | 'equal' | 'other' | 'queue';

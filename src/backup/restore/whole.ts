@@ -47,8 +47,6 @@ import { settled } from './settling.ts';
 import type { GroupStatus, Job } from './target.ts';
 import { accessToRestore, addRevocations, chooseUsers } from './users.ts';
 
-export type SettingsChange = SettingValues;
-
 export interface WholeJob extends Job, RestoreChoices {
   readonly trustsClock: boolean;
   readonly keepsUsers: boolean;
@@ -56,7 +54,7 @@ export interface WholeJob extends Job, RestoreChoices {
   readonly takesOldUsers?: boolean;
   /** Makes the cluster ask for a login if these users do. It is called before anything else is written. */
   readonly secure?: (users: readonly string[]) => Promise<void>;
-  readonly changeSettings: (change: SettingsChange) => Promise<void>;
+  readonly changeSettings: (change: SettingValues) => Promise<void>;
 }
 
 export interface WholeReport extends RestoreCounts {
@@ -67,9 +65,9 @@ export interface WholeReport extends RestoreCounts {
   /** Keys of which an element is left out, because it fits no request. A dry run does not count them. */
   incomplete: number;
   users: number;
-  settings: SettingsChange;
+  settings: SettingValues;
   /** The settings that it sets after the keys. */
-  lateSettings: SettingsChange;
+  lateSettings: SettingValues;
 }
 
 /** Null: it has only ended an earlier restore, which had passed its check. */
@@ -128,10 +126,6 @@ const inCatalog =
   (carrier: Carrier): Carrier =>
   async (group) =>
     group.state.config.group === CATALOG_GROUP ? await carrier(group) : null;
-
-function* filtered<Key>(keys: Iterable<Key>, isKept: (key: Key) => boolean): Generator<Key> {
-  for (const key of keys) if (isKept(key)) yield key;
-}
 
 /** Returns the figure of the report that counts the key. Only `keys` are restored. */
 function fateOf({ key, endsAt, isLeased }: Item, now: number) {
@@ -307,7 +301,7 @@ class WholeRestore {
   }
 
   /** The cluster would refuse a `maxmemory` above its quota. Without one, the quota is the limit. */
-  #within(quota: number, change: SettingsChange): SettingsChange {
+  #within(quota: number, change: SettingValues): SettingValues {
     const { maxmemory = 0, ...rest } = change;
     if (maxmemory <= quota * dataGroupCount(this.#status.groups)) return change;
     const what = `a maxmemory of ${sizeText(maxmemory)}`;
@@ -333,7 +327,7 @@ class WholeRestore {
       this.#bytes[this.#filler.ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
     }
-    const kept = filtered(items(), (item) => fateOf(item, now) === 'keys');
+    const kept = items().filter((item) => fateOf(item, now) === 'keys');
     return () => this.#write(kept, total, (item) => this.#filler.add(item));
   }
 

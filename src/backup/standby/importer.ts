@@ -287,9 +287,10 @@ export class ClusterImporter {
   async #copy(sink: CommandSink, mirrors: readonly Mirror[]): Promise<void> {
     const tables = this.#tails.flatMap(({ replica }) => replica.state.tables);
     const keys = tables.reduce((sum, it) => sum + (it.database < DATABASES ? it.keys : 0), 0);
-    const [source, { cluster }] = [this.#origin.name, this.#origin.source];
+    const source = this.#origin.name;
+    const histories = [this.#origin.source.cluster];
     const etcdKeys = mirrors.reduce((sum, mirror) => sum + mirror.countOtherKeys(), 0);
-    const snapshot = { kind: 'snapshot', source, keys, etcdKeys, histories: [cluster] } as const;
+    const snapshot = { kind: 'snapshot', source, keys, etcdKeys, histories } as const;
     // The reset forgets which users the source had earlier.
     const earlier = (await awaitingIn(sink.fence)) ?? [];
     await sink.reset(this.#isForced ? { kind: 'forced' } : snapshot);

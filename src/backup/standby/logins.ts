@@ -21,12 +21,6 @@ export function guardedCluster(name: string, state: StoreState): Guarded {
   return { name, exposure: exposureOf(users), users };
 }
 
-/** Only an importer that has a certificate can have reached a source that demands one. */
-export async function needsCertificate(source: Reached): Promise<boolean> {
-  if ((source.access.tls?.certFile ?? null) === null) return false;
-  return (await sightOfCluster(source)) === 'certificate';
-}
-
 /**
  * Closes the standby of a source that has refused the importer, if it refuses strangers too. The
  * source's present users cannot be read, so the standby gets those that it last heard of. The source's

@@ -2,7 +2,6 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
-import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import type { Verdict } from '../../core/lineage.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
@@ -30,22 +29,19 @@ import { Fence } from '../../transfer/follow/fence.ts';
 import type { Origin, OriginKeys } from '../../transfer/follow/origin.ts';
 import { demand } from '../../transfer/follow/scan.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
+import { type Reached, sightOfCluster } from '../../transfer/safety/exposure.ts';
 import { commandText, namesOf, type Reach } from '../../transfer/switch-over/advice.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { ReadEntry } from '../manifest.ts';
 import { Source } from '../source.ts';
-import { needsCertificate } from './logins.ts';
 import { throwOfSource } from './source-flags.ts';
 
 const RETRY_MS = 100;
 
-export interface ClusterAccess {
-  /** The addresses of the cluster's client ports, and of its HTTP ports. */
-  readonly nodes: readonly Address[];
+export interface ClusterAccess extends Reached {
+  /** The addresses of the cluster's HTTP ports. `nodes` has those of its client ports. */
   readonly http: readonly Address[];
-  readonly access: Access;
-  readonly timeoutMs: number;
 }
 
 export class ClusterOrigin implements Origin {
@@ -75,8 +71,10 @@ export class ClusterOrigin implements Origin {
     );
   }
 
-  needsCertificate(): Promise<boolean> {
-    return needsCertificate(this.#cluster);
+  /** Only an importer that has a certificate can have reached a source that demands one. */
+  async needsCertificate(): Promise<boolean> {
+    if ((this.#cluster.access.tls?.certFile ?? null) === null) return false;
+    return (await sightOfCluster(this.#cluster)) === 'certificate';
   }
 
   /** Opens a fence to the source. The caller closes the fence. */

@@ -2,8 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { argumentsOf } from '../../transfer/batcher.ts';
 import { Overtaken } from '../../transfer/failure.ts';
-import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
+import { CommandSink } from '../../transfer/follow/sink.ts';
 import {
   allOfEtcd,
   beforeChange,

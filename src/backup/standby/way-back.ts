@@ -159,9 +159,7 @@ async function forkOf(
 }
 
 async function lostAt(old: Site, fork: Fork, progress: Progress): Promise<LostWrites> {
-  const states: StoreState[] = [];
-  for await (const state of statesOf(old, progress)) states.push(state);
-  return new LostWrites(states, fork);
+  return new LostWrites(await Array.fromAsync(statesOf(old, progress)), fork);
 }
 
 /** An earlier run has saved, and may have emptied some groups. So a missing key proves no removal now. */

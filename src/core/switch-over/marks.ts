@@ -78,10 +78,7 @@ export function spanOf(groups: readonly { readonly marks: Marks }[], source: str
 }
 
 /** The present end of one source's history. */
-export interface Tip {
-  readonly source: string;
-  readonly history: string;
-  readonly offset: number;
+export interface Tip extends Pick<Mark, 'source' | 'history' | 'offset'> {
   /** A token that changes when a client writes, but not when a key expires. */
   readonly writes: string;
 }

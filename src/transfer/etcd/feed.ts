@@ -12,7 +12,7 @@ import { EXIT } from '../../base/exit.ts';
 import { ETCD_SOURCE } from '../../core/switch-over/marks.ts';
 import { isFollowing, type Statuses } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
-import { isPassing, TransferFailure } from '../failure.ts';
+import { TransferFailure, unlessPassing } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import type { Attempt, Feed, Occasion, Setback } from '../follow/loop.ts';
 import type { Followed } from '../follow/origin.ts';
@@ -62,8 +62,7 @@ export class EtcdFeed implements Feed {
     return (sink) => ({
       start: () => this.#start(sink, signal),
       counts: () => this.origin.counts(),
-      tips: () =>
-        this.origin.tips().catch((error) => (isPassing(error) ? null : Promise.reject(error))),
+      tips: () => this.origin.tips().catch(unlessPassing),
     });
   }
 

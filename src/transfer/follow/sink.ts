@@ -20,8 +20,6 @@ import { randomName } from '../switch-over/drive.ts';
 import { type Fence, isRefusal } from './fence.ts';
 import { GroupWriter } from './group-writer.ts';
 
-export { argumentsOf };
-
 export class CommandSink {
   readonly fence: Fence;
   readonly attempt: string;

@@ -45,7 +45,7 @@ test('a message over 8 MiB is passed over, and counts in the offsets', () => {
   expect(unitsOf(...bytewise)).toEqual(wanted);
   const reader = new UnitReader(START);
   expect([...reader.units(latin1Bytes(stream.slice(0, 1000)))]).toEqual([]);
-  expect([reader.mark, reader.isAtBoundary]).toEqual([START, false]);
+  expect(reader.mark).toEqual(START);
 });
 
 test("a command on one of Redis' Bloom filters ends the stream", () => {
@@ -55,7 +55,7 @@ test("a command on one of Redis' Bloom filters ends the stream", () => {
 test('the mark stays before a transaction that has not ended', () => {
   const reader = new UnitReader(START);
   expect([...reader.units(latin1Bytes(streamOf('MULTI', 'SELECT 1', 'INCR n')))]).toEqual([]);
-  expect([reader.mark, reader.isAtBoundary]).toEqual([START, false]);
+  expect(reader.mark).toEqual(START);
 });
 
 test.each([

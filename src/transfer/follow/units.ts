@@ -103,11 +103,6 @@ export class UnitReader {
     this.#database = start.database;
   }
 
-  /** No command or transaction is incomplete. */
-  get isAtBoundary(): boolean {
-    return this.#bytes === 0 && this.#queued === null && !this.#isSkipping;
-  }
-
   get #isSkipping(): boolean {
     return this.#bytesToSkip > 0 || this.#wordsToSkip > 0;
   }

@@ -35,14 +35,11 @@ export async function* tailsIn(file: RdbFile): AsyncGenerator<Tail, void> {
       else if (event.kind === 'window') later = { idempotence: { ...event, messages } };
       else if (event.kind === 'pending') {
         const { id: number, consumer, timeMs: deliveredAt } = event;
-        const [id, group, deliveries] = [
-          idText(number),
-          groups.at(-1)!.name,
-          `${event.deliveries}`,
-        ];
+        const group = groups.at(-1)!.name;
+        const delivery = { deliveredAt, isByCluster: true, deliveries: `${event.deliveries}` };
         const owner =
           consumer === null ? { consumer: NO_NAME, release: pending.length } : { consumer };
-        pending.push({ number, id, group, ...owner, deliveredAt, isByCluster: true, deliveries });
+        pending.push({ number, id: idText(number), group, ...owner, ...delivery });
       } else if (event.kind === 'end' && counters !== null) {
         const { lastId, deletedId, added } = counters;
         const ids = { lastId: idText(lastId), maxDeletedId: idText(deletedId) };

@@ -14,7 +14,7 @@ import { type Change, isMigration } from '../../core/features/replayed/stream-wo
 import { bytesOfWords, commandsBetween } from '../../core/features/search/declarations.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
-import { isPassing, notesOn, TransferFailure } from '../failure.ts';
+import { isPassing, notesOn, TransferFailure, unlessPassing } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
 import { CommandStream, type Filter, isFlush } from '../follow/command-stream.ts';
 import type { Fence } from '../follow/fence.ts';
@@ -332,9 +332,7 @@ class RedisAttempt implements Attempt {
   }
 
   async tips(): Promise<Tip[] | null> {
-    const tips = await this.#origin
-      .tips()
-      .catch((error) => (isPassing(error) ? null : Promise.reject(error)));
+    const tips = await this.#origin.tips().catch(unlessPassing);
     if (tips !== null) this.#demandSame(tips);
     return tips;
   }

@@ -13,7 +13,7 @@ import {
   targetDatabaseOf,
 } from '../../core/features/replayed/stream-words.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { argumentsOf } from '../follow/sink.ts';
+import { argumentsOf } from '../batcher.ts';
 import type { Unit } from '../follow/units.ts';
 import type { Source } from './source.ts';
 

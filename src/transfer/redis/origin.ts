@@ -9,7 +9,7 @@ import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText } from '../../terminal/progress.ts';
 import type { Commands } from '../connection.ts';
-import { isPassing, TransferFailure } from '../failure.ts';
+import { isPassing, TransferFailure, unlessPassing } from '../failure.ts';
 import type { Origin, OriginKeys } from '../follow/origin.ts';
 import type { Counts } from '../safety/counts.ts';
 import { countModuleKeys } from './module-keys.ts';
@@ -143,7 +143,7 @@ export class RedisOrigin implements Origin {
     if (!this.isReplica) return master;
     const { address } = this.access.url;
     const infoAt = async (server: Address) => infoIn(await this.#ask(server, ['INFO']));
-    const own = await infoAt(address).catch((it) => (isPassing(it) ? null : Promise.reject(it)));
+    const own = await infoAt(address).catch(unlessPassing);
     const isInSync =
       own?.get('master_link_status') === 'up' &&
       Number(own.get('master_repl_offset')) >= offset &&

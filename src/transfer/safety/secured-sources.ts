@@ -5,7 +5,7 @@ import { type Address, addressText } from '../../client/address.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { type EtcdAccess, EtcdClient } from '../etcd/client.ts';
-import { isPassing, TransferFailure } from '../failure.ts';
+import { TransferFailure, unlessPassing } from '../failure.ts';
 import { lossOf } from '../redis/advice.ts';
 import { closedIn, OPEN } from './exposure.ts';
 import type { CopyGuard, Guarded } from './open-copy.ts';
@@ -30,10 +30,7 @@ async function judge(
   if (!(await visit(tls))) return source;
   const open = { name: source.name, exposure: OPEN };
   if (withoutCertificate === null) return open;
-  const isOpen = await visit(withoutCertificate).catch((error) => {
-    if (!isPassing(error)) throw error;
-    return null;
-  });
+  const isOpen = await visit(withoutCertificate).catch(unlessPassing);
   // A refused handshake looks like an outage, unless the source answers the certificate again.
   if (isOpen === null) await visit(tls);
   return isOpen === false ? source : { ...open, needsCertificate: isOpen === null };
@@ -92,11 +89,10 @@ export function watchOf(guard: CopyGuard, visit: () => Promise<Guarded>): Source
       if (!guard.isSettled) await guard.admit(await visit());
     },
     async review(hasBegun) {
-      try {
-        if (!guard.isSettled) await guard.protectCopy(await visit(), hasBegun);
-      } catch (error) {
-        if (!isPassing(error)) throw error;
-      }
+      if (guard.isSettled) return;
+      await visit()
+        .then((source) => guard.protectCopy(source, hasBegun))
+        .catch(unlessPassing);
     },
   };
 }

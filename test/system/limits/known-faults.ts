@@ -56,7 +56,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     finding: /DEL .* was refused: .*KEY_TOO_LARGE/,
     edits: [
       {
-        file: 'src/core/apply/table.ts',
+        file: 'src/core/commands/long-keys.ts',
         find: 'level >= SINCE.storedLongKeys &&',
         replace: 'false &&',
       },

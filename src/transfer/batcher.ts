@@ -18,7 +18,7 @@ import { Arguments, latin1Bytes } from '../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
 import { COMMAND_BYTES, CommandList, LIST_HEAD_BYTES } from '../core/commands/payload.ts';
 import { ListReader } from '../core/engine/transactions/payload-reader.ts';
-import type { Words } from '../core/features/replayed/effects.ts';
+import type { Words } from '../core/features/talk.ts';
 import { RespReader, type RespReply, textOf } from '../core/protocol/resp/client.ts';
 import { TransferFailure } from './failure.ts';
 

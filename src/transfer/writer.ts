@@ -22,7 +22,7 @@ import type { Address } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';
 import { readRefusal } from '../client/refusals.ts';
 import { accessErrorOf } from '../client/resp-login.ts';
-import type { Words } from '../core/features/replayed/effects.ts';
+import type { Words } from '../core/features/talk.ts';
 import { KEY_BYTES_MAX } from '../core/types.ts';
 import { Batcher, refusalIn } from './batcher.ts';
 import { CollectionCommands, KEY, type Template } from './commands.ts';

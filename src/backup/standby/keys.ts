@@ -12,7 +12,7 @@ import { isLease, type RecordView } from '../../core/engine/table/record.ts';
 import { POSITION_BYTES_MAX } from '../../core/features/follow/phases.ts';
 import type { Write } from '../../core/features/holding.ts';
 import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/features/leases/leases.ts';
-import type { Words } from '../../core/features/replayed/effects.ts';
+import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { expiryOf, opener } from '../contents.ts';
 import { fitsRequest, largePairText } from '../large-pairs.ts';

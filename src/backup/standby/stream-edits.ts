@@ -2,7 +2,6 @@
 import { I64_MAX } from '../../base/text.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Collection, spanOf, viewOf } from '../../core/commands/collection.ts';
-import type { Words } from '../../core/features/replayed/effects.ts';
 import { type Group, groupsOf, NOBODY, UNKNOWN } from '../../core/features/streams/groups.ts';
 import { formatId, ID_BYTES, type Id, idIn } from '../../core/features/streams/ids.ts';
 import { messageIn, Producers } from '../../core/features/streams/producers.ts';
@@ -14,6 +13,7 @@ import {
   lastIdOf,
   wordsOfEntry,
 } from '../../core/features/streams/stream.ts';
+import type { Words } from '../../core/features/talk.ts';
 import { idempotenceWords } from '../../transfer/stream-state.ts';
 import { groupsIn } from '../restore/parts.ts';
 import { type CellChange, changedCells, type Leaf, leavesOf, textOf } from './leaves.ts';

@@ -4,8 +4,10 @@
  * A command chooses its reply when it is parsed, and the node keeps it with the request. Common
  * commands use the constants here, so they allocate nothing. Others make a closure.
  */
+
 import type { ErrorCode } from '../../base/errors.ts';
 import { STATUS } from '../types.ts';
+import type { Arguments } from './arguments.ts';
 import { failureText, statusCode } from './failures.ts';
 import type { Rows } from './result-reader.ts';
 import type { RespWriter } from './writer.ts';
@@ -27,6 +29,9 @@ export const refusal = (code: ErrorCode): Reply => error(failureText(code));
 
 export const wrongArity = (name: string): Reply =>
   error(`ERR wrong number of arguments for '${name}' command`);
+
+export const badSubcommand = (args: Arguments, command: string): string =>
+  `ERR unknown subcommand or wrong number of arguments for '${args.quoted(1)}'. Try ${command} HELP.`;
 
 export const OK: Reply = (out) => out.raw('+OK\r\n');
 export const NULL: Reply = (out) => out.null();

@@ -12,7 +12,7 @@ export type Talk<Result = void> = Generator<object, Result, unknown>;
 /** The words of a command that a tool sends as a client of Redis' protocol. */
 export type Question = readonly (string | Uint8Array)[];
 
-/** The words of a command that a tool writes. */
+/** The words of a command that a tool writes. A string has one character for each byte. */
 export type Words = readonly (string | Uint8Array | number | bigint)[];
 
 /** A reply in Redis' protocol. */

@@ -9,7 +9,7 @@ import { NO_ROOM } from '../../core/features/etcd/restore.ts';
 import { stampsIn } from '../../core/features/etcd/standby.ts';
 import { isValidKey } from '../../core/features/follow/backup.ts';
 import type { Stamps } from '../../core/features/holding.ts';
-import type { Words } from '../../core/features/replayed/effects.ts';
+import type { Words } from '../../core/features/talk.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';

@@ -13,7 +13,7 @@ import { assert } from '../../base/assert.ts';
 import { EXIT } from '../../base/exit.ts';
 import { readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
-import type { Words } from '../../core/features/replayed/effects.ts';
+import type { Words } from '../../core/features/talk.ts';
 import { type Mark, type Marks, positionOf } from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { Batcher, type BatchSender, type Refusal, refusalIn, type Units } from '../batcher.ts';

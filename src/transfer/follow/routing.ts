@@ -11,10 +11,10 @@ import {
   effectsOf,
   type KeyPlaces,
   keyWordsOf,
-  type Words,
 } from '../../core/features/replayed/effects.ts';
 import type { Change } from '../../core/features/replayed/stream-words.ts';
 import { groupOfIndex } from '../../core/features/search/declarations.ts';
+import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { HOME_GROUP, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';

@@ -7,7 +7,7 @@
 
 import { assert } from '../../base/assert.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import type { Words } from '../../core/features/replayed/effects.ts';
+import type { Words } from '../../core/features/talk.ts';
 import type { RespReply, Word } from '../../core/protocol/resp/client.ts';
 import { type Mark, type Span, spanOf } from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';

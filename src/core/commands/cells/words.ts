@@ -27,23 +27,6 @@ export const onKey =
       : run(collection.cells, args, keys, out);
   };
 
-/** The collections in the words [from, to), for reading. Null: one has another type. */
-export function* collectionsIn(
-  { args, keys }: { readonly args: Arguments; readonly keys: KeySpace },
-  type: CollectionType,
-  from: number,
-  to: number,
-): Job<Collection[] | null> {
-  const found: Collection[] = [];
-  for (let word = from; word < to; word++) {
-    const collection = keys.sourceCollection(args, word, type);
-    if (collection === null) return null;
-    found.push(collection);
-    if (keys.isDue) yield;
-  }
-  return found;
-}
-
 /** Null: the word is no integer, or is below `least`. */
 export function readAtLeast(args: Arguments, word: number, least: number): number | null {
   const value = args.integer(word);
@@ -138,6 +121,28 @@ export function readMultiPop(
     ? { from: word + 1, to, side, count }
     : SYNTAX_ERROR_TEXT;
 }
+
+/** LMPOP or ZMPOP, whose `numkeys` is this word. `pop` writes what it takes from the first key that has any. */
+export const multiPop = <Side extends string>(
+  type: CollectionType,
+  numkeys: number,
+  sides: readonly Side[],
+  pop: (from: Collection, side: Side, most: number, keys: KeySpace, out: RespWriter) => Job,
+): Run =>
+  function* (args, keys, out): Job {
+    const options = readMultiPop(args, numkeys, sides);
+    if (typeof options === 'string') return out.error(options);
+    for (let word = options.from; word < options.to; word++) {
+      if (keys.isDue) yield;
+      const collection = keys.sourceCollection(args, word, type);
+      if (collection === null) return out.error(WRONG_TYPE_TEXT);
+      if (collection.cells.count === 0) continue;
+      out.array(2);
+      out.span(args.span(word));
+      return yield* pop(collection, sides[options.side]!, options.count, keys, out);
+    }
+    out.nullArray();
+  };
 
 /** Removes the cells that the words from 2 on name, and replies with their number, as HDEL and SREM do. */
 export function* removeKeys(cells: Fields, args: Arguments, keys: KeySpace, out: RespWriter): Job {

@@ -2,7 +2,7 @@
  * The commands with which `kv restore` fills a group (ADR 0035). Word 2 of each is the group.
  *
  * The group's record `restore` is `filling ATTEMPT`, and `done ATTEMPT` after the end. While it is
- * filling, the store runs only that attempt's requests (features/follow/restore.ts).
+ * filling, the store runs only that attempt's requests (features/follow/fence.ts).
  *
  * Tools of other releases send these commands, so their words, replies and error texts must not
  * change (docs/internals/protocol/tools.md).

@@ -4,10 +4,16 @@
  * The source may have renewed a key whose time is up here. So only its commands remove keys. Until
  * the cut-over, deadlines are judged at time 0, and a time to live still counts from log time.
  *
+ * A group that is being restored refuses its clients (ADR 0035). The store decides that, not the node.
+ * A new leader takes requests before it has applied its log, so only the log's order shows whether a
+ * restore had begun. A group that awaits a restore is closed from its first entry on, until it has a record.
+ *
  * The fence repeats the catalog's records in plain fields, so that asking it costs no call.
  */
 
+import { latin1 } from '../../commands/arguments.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
+import { RESTORE_RECORD } from '../../commands/whole-group.ts';
 import { readCatalog } from '../../engine/catalog.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
@@ -16,7 +22,6 @@ import { etcdShareOf } from '../etcd/public.ts';
 import { attemptIn } from './backup.ts';
 import { INCOMPLETE, type Incompleteness, incompletenessOf } from './completeness.ts';
 import { FOLLOW_RECORD, type FollowRecord, PHASES, readFollowRecord } from './phases.ts';
-import { fillingAttemptOf } from './restore.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -34,6 +39,17 @@ const REFUSALS: Readonly<Record<Incompleteness, EtcdError>> = {
     text: `apex-kv: this cluster is ${INCOMPLETE.emptied}, so a snapshot would lack keys; save the active cluster`,
   },
 };
+
+/** The attempt of a group that awaits its restore. No request can name it: it is not Latin-1. */
+const NO_ATTEMPT = '∅';
+
+/** The attempt that is filling the group. Null: the group is open. */
+function fillingAttemptOf(state: StoreState): string | null {
+  const record = readCatalog(state, RESTORE_RECORD);
+  const unwritten = state.settings?.awaitsRestore === true ? ['filling', NO_ATTEMPT] : [];
+  const [word, attempt] = record === null ? unwritten : latin1(record.value).split(' ');
+  return word === 'filling' ? attempt! : null;
+}
 
 /** Whether the group refuses the writers of any API. */
 export const isFenced = (state: StoreState): boolean =>

@@ -1,11 +1,11 @@
-/** The commands that set or read the deadlines of a hash's fields. Replies are those of Valkey 9.1. */
+/** HGETDEL, and the commands on the deadlines of a hash's fields. Replies are those of Valkey 9.1. */
 
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { type ExpiringFields, NO_DEADLINE } from '../../commands/cells/expiring-fields.ts';
 import { CELL_PER_WORD, costly } from '../../commands/cells/words.ts';
-import { type KeyEvent, keyEvent, NO_EVENTS } from '../../commands/events.ts';
+import { emits, type KeyEvent, keyEvent, NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_FIELD, refusesPair } from '../../commands/pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -20,7 +20,9 @@ import {
 import { HASH } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { EXPIRY, TX_FLAG } from '../../transaction.ts';
-import { WRONG_NUMFIELDS } from './fields.ts';
+
+const WRONG_NUMFIELDS =
+  'ERR numfields should be greater than 0 and match the provided number of fields';
 
 /** The replies for one field. */
 const FIELD = { MISSING: -2, NO_DEADLINE: -1, UNCHANGED: 0, CHANGED: 1, REMOVED: 2 } as const;
@@ -184,6 +186,22 @@ function readDeadline(args: Arguments, fields: ExpiringFields, { time }: Options
   return typeof ms === 'string' ? ms : deadlineIn(fields, time.unit, ms);
 }
 
+function* hgetdel(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const fault = countFault(args, 2);
+  if (fault !== null) return out.error(fault);
+  const hash = keys.collection(args, 1, HASH);
+  if (hash === null) return out.error(WRONG_TYPE_TEXT);
+  const cells = hash.expiring ?? hash.cells;
+  out.array(args.count - 4);
+  for (let word = 4; word < args.count; word++) {
+    if (cells.find(args.span(word))) {
+      out.span(cells.value);
+      cells.remove();
+    } else out.null();
+    if (keys.isDue) yield;
+  }
+}
+
 function* hgetex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const options = readOptions(args, GET_OPTIONS, 1);
   if (typeof options === 'string') return out.error(options);
@@ -243,6 +261,8 @@ const WRITING = { ...READING, events: NO_EVENTS };
 
 // biome-ignore format: a table
 export const FIELD_EXPIRY_COMMANDS = commands('hash', SINCE.expiringFields, [
+  ['HGETDEL key FIELDS numfields field [field ...]', -5, FREES, ONE_KEY, hgetdel,
+    'Returns the values of hash fields, and deletes them', { events: emits('h', 'hdel'), portion: CELL_PER_WORD }],
   [`HEXPIRE key seconds ${IF}`, -6, GROWS, ONE_KEY, expire(UNITS.EX),
     'Sets the time to live of hash fields in seconds', WRITING],
   [`HPEXPIRE key milliseconds ${IF}`, -6, GROWS, ONE_KEY, expire(UNITS.PX),

@@ -25,7 +25,7 @@ import { emits } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_FIELD, PAIR_BYTES_MAX, refusesPair } from '../../commands/pairs.ts';
-import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
+import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   BLIND,
   commands,
@@ -108,27 +108,6 @@ const hmget = onHash(function* (cells, args, keys, out): Job {
   }
 });
 
-export const WRONG_NUMFIELDS =
-  'ERR numfields should be greater than 0 and match the provided number of fields';
-
-function* hgetdel(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  if (!args.is(2, 'FIELDS')) return out.error(SYNTAX_ERROR_TEXT);
-  const count = args.integer(3);
-  if (count === null) return out.error(NOT_AN_INTEGER_TEXT);
-  if (count !== args.count - 4) return out.error(WRONG_NUMFIELDS);
-  const hash = keys.collection(args, 1, HASH);
-  if (hash === null) return out.error(WRONG_TYPE_TEXT);
-  const cells = hash.expiring ?? hash.cells;
-  out.array(count);
-  for (let word = 4; word < args.count; word++) {
-    if (cells.find(args.span(word))) {
-      out.span(cells.value);
-      cells.remove();
-    } else out.null();
-    if (keys.isDue) yield;
-  }
-}
-
 const hlen = onHash((cells, _, __, out) => out.integer(cells.count));
 
 const hexists = onHash((cells, args, _, out) => out.integer(Number(cells.find(args.span(2)))));
@@ -194,7 +173,7 @@ const writeValue = (out: RespWriter, cells: Cells): void => out.span(cells.value
 const ADDS = GROWS | SHALLOW;
 
 // biome-ignore format: a table
-const COLLECTIONS_ROWS = commands('hash', SINCE.collections, [
+export const HASH_COMMANDS = commands('hash', SINCE.collections, [
   ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
     'Sets hash fields, and counts the new ones', { events: emits('h', 'hset'), replaces: 'fields' }],
   ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'),
@@ -221,11 +200,3 @@ const COLLECTIONS_ROWS = commands('hash', SINCE.collections, [
   [`HSCAN ${SCAN_SYNTAX} [NOVALUES]`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
     "Returns a page of a hash's fields and values, and the next cursor", { portion: SCANNED_CELLS }],
 ]);
-
-// biome-ignore format: a table
-const EXPIRING_FIELDS_ROWS = commands('hash', SINCE.expiringFields, [
-  ['HGETDEL key FIELDS numfields field [field ...]', -5, FREES, ONE_KEY, hgetdel,
-    'Returns the values of hash fields, and deletes them', { events: emits('h', 'hdel'), portion: CELL_PER_WORD }],
-]);
-
-export const HASH_COMMANDS = [...COLLECTIONS_ROWS, ...EXPIRING_FIELDS_ROWS];

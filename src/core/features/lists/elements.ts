@@ -7,16 +7,16 @@ import {
   COUNTED_CELLS,
   countOption,
   eachCell,
+  multiPop,
   NOT_POSITIVE,
   ONE_CELL,
   onKey,
   RANGE_OF_CELLS,
   rankRange,
   readAtLeast,
-  readMultiPop,
   readSigned,
 } from '../../commands/cells/words.ts';
-import { type Cells, copyOf, type Span } from '../../commands/collection.ts';
+import { type Cells, type Collection, copyOf, type Span } from '../../commands/collection.ts';
 import { type Events, emits, type KeyEvent, keyEvent } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -68,8 +68,8 @@ export function popOne(cells: Cells, side: Side, out: RespWriter) {
 }
 
 /** Writes an array of up to `most` elements from that end, and removes them. */
-export function* popMany(
-  cells: Cells,
+function* popMany(
+  { cells }: Collection,
   side: Side,
   most: number,
   keys: KeySpace,
@@ -90,28 +90,14 @@ const pop =
     if (args.count > 3) return out.error(`ERR wrong number of arguments for '${name}' command`);
     const count = args.count === 3 ? readAtLeast(args, 2, 0) : 1;
     if (count === null) return out.error(NOT_POSITIVE);
-    const cells = keys.collection(args, 1, LIST)?.cells;
-    if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
-    if (args.count === 2) return popOne(cells, side, out);
-    return cells.count === 0 ? out.nullArray() : popMany(cells, side, count, keys, out);
+    const list = keys.collection(args, 1, LIST);
+    if (list === null) return out.error(WRONG_TYPE_TEXT);
+    if (args.count === 2) return popOne(list.cells, side, out);
+    return list.cells.count === 0 ? out.nullArray() : popMany(list, side, count, keys, out);
   };
 
 /** LMPOP, whose `numkeys` is this word. */
-export const popFirstOf = (numkeys: number): Run =>
-  function* (args, keys, out): Job {
-    const options = readMultiPop(args, numkeys, SIDES);
-    if (typeof options === 'string') return out.error(options);
-    for (let word = options.from; word < options.to; word++) {
-      if (keys.isDue) yield;
-      const cells = keys.sourceCollection(args, word, LIST)?.cells;
-      if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
-      if (cells.count === 0) continue;
-      out.array(2);
-      out.span(args.span(word));
-      return yield* popMany(cells, SIDES[options.side]!, options.count, keys, out);
-    }
-    out.nullArray();
-  };
+export const popFirstOf = (numkeys: number): Run => multiPop(LIST, numkeys, SIDES, popMany);
 
 /** Moves an element from the list in word 1 to that in word 2. */
 export function moveOne(args: Arguments, keys: KeySpace, out: RespWriter, from: Side, to: Side) {

@@ -4,7 +4,7 @@ import { Glob } from '../../../base/glob.ts';
 import { allowsName, PATTERN_BYTES_MAX } from '../../access/channels.ts';
 import { WORK } from '../../budget/budget.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
-import { error, literal, type Reply } from '../../commands/replies.ts';
+import { badSubcommand, error, literal, type Reply } from '../../commands/replies.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { COUNTED, decodeCounts, SubscriberCounts, UNCOUNTED } from './subscriber-counts.ts';
 
@@ -56,10 +56,7 @@ export function receiversOf(
 export const channels =
   (kind: number): Translate =>
   ({ args, state }) => {
-    if (args.count > 3) {
-      const cause = `unknown subcommand or wrong number of arguments for '${args.quoted(1)}'`;
-      return error(`ERR ${cause}. Try PUBSUB HELP.`);
-    }
+    if (args.count > 3) return error(badSubcommand(args, 'PUBSUB'));
     const { isComplete, byKind } = countsOf(state);
     if (!isComplete) return error(UNCOUNTED);
     const all = [...byKind[kind]!.keys()];

@@ -16,15 +16,9 @@ const WORK_PER_BYTE = 4;
 const publish =
   (isShard: boolean): Run =>
   (args, keys, out) => {
-    if (args.bytes[1]! > CHANNEL_BYTES_MAX) {
-      out.error(LONG_CHANNEL);
-      return;
-    }
+    if (args.bytes[1]! > CHANNEL_BYTES_MAX) return out.error(LONG_CHANNEL);
     const receivers = keys.isInScript ? receiversOf(storeOf(keys), args.view(1), isShard) : 0;
-    if (receivers === null) {
-      out.error(UNCOUNTED);
-      return;
-    }
+    if (receivers === null) return out.error(UNCOUNTED);
     const work = MESSAGE_WORK + WORK_PER_BYTE * (args.bytes[1]! + args.bytes[2]!);
     if (keys.charge(work)) keys.publish(args, isShard);
     out.integer(receivers);

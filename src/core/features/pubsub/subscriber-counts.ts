@@ -31,16 +31,14 @@ export class SubscriberCounts {
   }
 
   encode(): Uint8Array {
-    const rows = this.byKind.flatMap((counts, kind) => [...counts].map((it) => ({ kind, it })));
-    const bytes = new Uint8Array(
-      rows.reduce((sum, { it }) => sum + ROW_HEAD_BYTES + it[0].length, 1),
+    const rows = this.byKind.flatMap((counts, kind) =>
+      Array.from(counts, ([name, count]) => ({ kind, name, count })),
     );
+    const size = rows.reduce((sum, { name }) => sum + ROW_HEAD_BYTES + name.length, 1);
+    const bytes = new Uint8Array(size);
     bytes[0] = Number(this.isComplete);
     let at = 1;
-    for (const {
-      kind,
-      it: [name, count],
-    } of rows) {
+    for (const { kind, name, count } of rows) {
       bytes[at] = kind;
       putU32BE(bytes, at + 1, count);
       bytes.set([name.length >>> 8, name.length & 0xff], at + 5);

@@ -44,21 +44,14 @@ class StoredKey implements OrderedKey {
   }
 }
 
-export const orderedKeysOf = (keys: KeySpace): DraftOrder =>
-  new DraftOrder(storeOf(keys), draftOf(keys));
-
 /** `walk` and `count` need a complete index. They yield after each bit of work, so that the command can pause. */
 export class DraftOrder {
   readonly #state: StoreState;
   readonly #draft: Draft;
 
-  constructor(state: StoreState, draft: Draft) {
-    this.#state = state;
-    this.#draft = draft;
-  }
-
-  get group(): number {
-    return this.#state.config.group;
+  constructor(keys: KeySpace) {
+    this.#state = storeOf(keys);
+    this.#draft = draftOf(keys);
   }
 
   /** An index that the request has added is not complete, so its cells are not read. */

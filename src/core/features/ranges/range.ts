@@ -13,7 +13,7 @@ import { nameOfType } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { COMPLETE, type Declared, indexFor } from './declared.ts';
-import { orderedKeysOf } from './draft-order.ts';
+import { DraftOrder } from './draft-order.ts';
 import { type Bounds, boundsOf, type OrderedKey } from './ordered-keys.ts';
 
 const LIMIT_DEFAULT = 100;
@@ -88,7 +88,7 @@ function writeKey(out: RespWriter, key: OrderedKey, hasValues: boolean): number 
 
 export function* countKeys(keys: KeySpace, index: Declared, bounds: Bounds) {
   let count = 0;
-  for (const part of orderedKeysOf(keys).count(index, bounds)) {
+  for (const part of new DraftOrder(keys).count(index, bounds)) {
     count += part;
     if (keys.isDue) yield;
   }
@@ -98,7 +98,7 @@ export function* countKeys(keys: KeySpace, index: Declared, bounds: Bounds) {
 export function* range(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const query = readRange(args);
   if (typeof query === 'string') return out.error(query);
-  const ordered = orderedKeysOf(keys);
+  const ordered = new DraftOrder(keys);
   const index = indexFor(ordered.declared, keys.database, args.span(1));
   if (index === null || index.built < COMPLETE) return out.error(index ? BUILDING : NO_INDEX);
   keys.charge(args.spanBytes);
@@ -119,7 +119,7 @@ export function* range(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   }
   out.insertHeader(mark, 'array', rows);
   const count = query.hasCount ? yield* countKeys(keys, index, query.bounds) : null;
-  writePageEnd(out, hasMore, count, [ordered.group, keys.revision - 1]);
+  writePageEnd(out, hasMore, count, [keys.group.id, keys.revision - 1]);
 }
 
 export function writePageEnd(

@@ -23,7 +23,7 @@ import {
   INDEXES_RECORD,
   writeDeclared,
 } from './declared.ts';
-import { orderedKeysOf } from './draft-order.ts';
+import { DraftOrder } from './draft-order.ts';
 import { boundsOf } from './ordered-keys.ts';
 import { countKeys, range } from './range.ts';
 
@@ -44,7 +44,7 @@ const add: Run = (args, keys, out) => {
   if (args.bytes[2]! > INDEX_PREFIX_BYTES_MAX) {
     return out.error(`ERR The prefix of an index has at most ${INDEX_PREFIX_BYTES_MAX} bytes`);
   }
-  const list = orderedKeysOf(keys).declared;
+  const list = new DraftOrder(keys).declared;
   if (!list.some((index) => isNamed(index, args, keys))) {
     if (list.length === INDEXES_MAX) {
       return out.error(`ERR There are at most ${INDEXES_MAX} indexes. Remove one first.`);
@@ -57,7 +57,7 @@ const add: Run = (args, keys, out) => {
 };
 
 const remove: Run = (args, keys, out) => {
-  const list = orderedKeysOf(keys).declared;
+  const list = new DraftOrder(keys).declared;
   const kept = list.filter((index) => !isNamed(index, args, keys));
   if (kept.length < list.length) declare(keys, kept);
   out.integer(list.length - kept.length);
@@ -85,7 +85,7 @@ export function writeIndex(out: RespWriter, { prefix, database, percent, keys }:
 }
 
 const list: Run = function* (_, keys, out) {
-  const { declared } = orderedKeysOf(keys);
+  const { declared } = new DraftOrder(keys);
   out.array(declared.length);
   for (const index of declared) {
     const { prefix, database, built } = index;

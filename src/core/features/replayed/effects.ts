@@ -1,11 +1,10 @@
 /** Replaces a command whose keys lie in several groups by the `effect` in its row. */
+
 import { asciiBytes } from '../../../base/text.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { someKey } from '../../commands/row.ts';
+import type { Words } from '../talk.ts';
 import { type Change, targetDatabaseOf, wordsOf } from './stream-words.ts';
-
-/** A string has one character for each byte. */
-export type Words = readonly (Uint8Array | string | number | bigint)[];
 
 /**
  * It yields reads of the keys as they were before the command, and gets each reply's bytes, or null.

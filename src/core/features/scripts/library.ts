@@ -133,14 +133,8 @@ export class Library {
     this.#write(script, value);
     queue[isPinned ? 'pinnedBytes' : 'queuedBytes'] += sizeOf(script);
     const record = new Uint8Array(32);
-    for (const [n, field] of [
-      queue.first,
-      queue.next,
-      queue.pinnedBytes,
-      queue.queuedBytes,
-    ].entries()) {
-      putU64BE(record, 8 * n, field);
-    }
+    const fields = [queue.first, queue.next, queue.pinnedBytes, queue.queuedBytes];
+    for (const [n, field] of fields.entries()) putU64BE(record, 8 * n, field);
     this.#write(this.#queueRecord(), record);
   }
 

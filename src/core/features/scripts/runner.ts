@@ -53,8 +53,7 @@ import {
 import { Host } from './host.ts';
 import { Library, sourceOf } from './library.ts';
 import { Names } from './names.ts';
-import type { ScriptServices } from './services.ts';
-import { scriptingOf } from './services.ts';
+import { type ScriptServices, scriptingOf } from './services.ts';
 
 /** So much fuel of loading libraries counts as one byte of a request's work. That allows a few seconds. */
 const LOAD_FUEL_PER_BYTE = 8;
@@ -226,10 +225,6 @@ export class ScriptRunner {
 
   has(args: Arguments, word: number): boolean {
     return args.bytes[word] === SHA_BYTES && this.#named(args, word).exists;
-  }
-
-  flush(): void {
-    this.library.flush();
   }
 
   /** Applies the script's flags, and runs it. So far its seed is a hash of its name. */

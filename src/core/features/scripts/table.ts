@@ -42,11 +42,8 @@ const exists: Run = (args, keys, out) => {
 };
 
 const flush: Run = (args, keys, out) => {
-  if (!hasFlushSyntax(args, 2)) {
-    out.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-    return;
-  }
-  scriptsOf(keys).flush();
+  if (!hasFlushSyntax(args, 2)) return out.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+  scriptsOf(keys).library.flush();
   out.raw('+OK\r\n');
 };
 

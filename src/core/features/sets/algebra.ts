@@ -4,7 +4,7 @@ import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { collectionsIn, readAtLeast } from '../../commands/cells/words.ts';
+import { readAtLeast } from '../../commands/cells/words.ts';
 import { type Cells, EMPTY, type Span } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -61,9 +61,16 @@ const unite: Combine = function* (sets, keys, take) {
   for (const set of distinctNonEmpty(sets)) yield* filter([set, []], true, keys, take);
 };
 
+/** The sets in the words [from, to), for reading. Null: one has another type. */
 function* setsIn(args: Arguments, keys: KeySpace, from: number, to: number) {
-  const found = yield* collectionsIn({ args, keys }, SET, from, to);
-  return found?.map(({ cells }) => cells) ?? null;
+  const sets: Cells[] = [];
+  for (let word = from; word < to; word++) {
+    const set = keys.sourceCollection(args, word, SET);
+    if (set === null) return null;
+    sets.push(set.cells);
+    if (keys.isDue) yield;
+  }
+  return sets;
 }
 
 /** Finds members in the reply itself, so that a union needs no second copy of them. */

@@ -8,7 +8,7 @@ import type { Collection } from '../../commands/collection.ts';
 import { emits, NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';
-import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
+import { badSubcommand, NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   BLIND,
   CHANGES,
@@ -42,9 +42,6 @@ export const noGroup = (args: Arguments, key: number, group: number): string =>
 /** The error of a subcommand whose key exists, but whose group does not. */
 export const noSuchGroup = (args: Arguments): string =>
   `NOGROUP No such consumer group '${quotedName(args, 3)}' for key name '${quotedName(args, 2)}'`;
-
-export const badSubcommand = (args: Arguments, command: string): string =>
-  `ERR unknown subcommand or wrong number of arguments for '${args.quoted(1)}'. Try ${command} HELP.`;
 
 function readOptions(args: Arguments, isCreating: boolean) {
   const options = { mayCreate: false, entriesRead: UNKNOWN };

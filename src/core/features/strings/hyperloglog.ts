@@ -108,28 +108,17 @@ const pfadd: Run = (args, keys, out) => {
   return add(keys, sketch, place) ? endAdding(keys, key!, sketch, out) : out.error(DAMAGED);
 };
 
-/** The highest registers of several sketches. */
-class Union {
-  readonly registers = new Uint8Array(REGISTERS);
-  hasDense = false;
-
-  /** False: the sketch is damaged. */
-  add(keys: KeySpace, sketch: Sketch): boolean {
-    keys.charge(WORK.KEY + sketch.size);
-    keys.spend(2 * sketch.size);
-    this.hasDense ||= sketch.isDense;
-    return sketch.mergeInto(this.registers);
-  }
-}
-
-/** The union of `first` and the keys from word 2 on, or the text of an error. */
+/** The highest registers of `first` and the keys from word 2 on, or the text of an error. */
 function* unionOf(args: Arguments, keys: KeySpace, first: Sketch) {
-  const union = new Union();
+  const union = { registers: new Uint8Array(REGISTERS), hasDense: false };
   keys.spend(WORK.STEP * REGISTERS);
   for (let word = 1; word < args.count; word++) {
     const sketch = word === 1 ? first : sketchOf(keys, keys.string(args, word));
     if (typeof sketch === 'string') return sketch;
-    if (!union.add(keys, sketch)) return DAMAGED;
+    keys.charge(WORK.KEY + sketch.size);
+    keys.spend(2 * sketch.size);
+    union.hasDense ||= sketch.isDense;
+    if (!sketch.mergeInto(union.registers)) return DAMAGED;
     if (keys.isDue) yield;
   }
   return union;

@@ -6,9 +6,9 @@ import {
   COUNTED_CELLS,
   costly,
   countOption,
+  multiPop,
   NOT_POSITIVE,
   readAtLeast,
-  readMultiPop,
 } from '../../commands/cells/words.ts';
 import type { Collection } from '../../commands/collection.ts';
 import { type Events, emits, keyEvent } from '../../commands/events.ts';
@@ -32,19 +32,20 @@ export function popOne(zset: Collection, end: End, keys: KeySpace, out: RespWrit
   removeCurrent(zset);
 }
 
-interface Taking {
-  readonly end: End;
-  readonly most: number;
-  readonly isPaired: boolean;
-}
-
-function* popMany(zset: Collection, taking: Taking, keys: KeySpace, out: RespWriter): Job {
-  const count = Math.min(taking.most, zset.cells.count);
-  out.array(taking.isPaired ? count : 2 * count);
+function* popMany(
+  zset: Collection,
+  end: End,
+  most: number,
+  keys: KeySpace,
+  out: RespWriter,
+  isPaired = true,
+): Job {
+  const count = Math.min(most, zset.cells.count);
+  out.array(isPaired ? count : 2 * count);
   for (let n = 0; n < count; n++) {
     if (n > 0 && keys.isDue) yield;
-    if (taking.isPaired) out.array(2);
-    popOne(zset, taking.end, keys, out);
+    if (isPaired) out.array(2);
+    popOne(zset, end, keys, out);
   }
 }
 
@@ -56,26 +57,11 @@ const pop =
     if (most === null) return out.error(NOT_POSITIVE);
     const zset = keys.collection(args, 1, ZSET);
     if (zset === null) return out.error(WRONG_TYPE_TEXT);
-    return popMany(zset, { end, most, isPaired: out.isResp3 && args.count === 3 }, keys, out);
+    return popMany(zset, end, most, keys, out, out.isResp3 && args.count === 3);
   };
 
 /** ZMPOP, whose `numkeys` is this word. */
-export const popFirstOf = (numkeys: number): Run =>
-  function* (args, keys, out): Job {
-    const options = readMultiPop(args, numkeys, ENDS);
-    if (typeof options === 'string') return out.error(options);
-    for (let word = options.from; word < options.to; word++) {
-      if (keys.isDue) yield;
-      const zset = keys.sourceCollection(args, word, ZSET);
-      if (zset === null) return out.error(WRONG_TYPE_TEXT);
-      if (zset.cells.count === 0) continue;
-      out.array(2);
-      out.span(args.span(word));
-      const taking = { end: ENDS[options.side]!, most: options.count, isPaired: true };
-      return yield* popMany(zset, taking, keys, out);
-    }
-    out.nullArray();
-  };
+export const popFirstOf = (numkeys: number): Run => multiPop(ZSET, numkeys, ENDS, popMany);
 
 export const popEvents =
   (numkeys: number): Events =>

@@ -1,7 +1,7 @@
 /** The rows of commands that a node answers by itself. */
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import { isRetriedByClients } from '../../commands/failures.ts';
-import { error, type Reply, refusal } from '../../commands/replies.ts';
+import { badSubcommand, error, type Reply, refusal } from '../../commands/replies.ts';
 import { COMMAND, type Command, translated } from '../../commands/row.ts';
 import type { Refusal } from '../logins.ts';
 import { absenceError } from './absent.ts';
@@ -44,10 +44,8 @@ export function timeoutFault(ms: number | null): Reply | null {
   return ms < 0 ? error('ERR timeout is negative') : null;
 }
 
-export function wrongSubcommand(args: Arguments, parent: string): Reply {
-  const cause = `unknown subcommand or wrong number of arguments for '${args.quoted(1)}'`;
-  return error(`ERR ${cause}. Try ${parent} HELP.`);
-}
+export const wrongSubcommand = (args: Arguments, parent: string): Reply =>
+  error(badSubcommand(args, parent));
 
 export function unknownCommand(args: Arguments): Reply {
   const advice = absenceError(args.quoted(0));

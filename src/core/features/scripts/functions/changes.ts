@@ -6,6 +6,7 @@ import { refusalIn } from '../../../budget/refusal.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { hasFlushSyntax } from '../../../commands/databases.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import { badSubcommand } from '../../../commands/replies.ts';
 import { libraryName, NAME_BYTES_MAX } from '../../../commands/shebang.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { expect, OPCODE } from '../../../rdb/format.ts';
@@ -18,9 +19,6 @@ import { LIBRARIES_BYTES_MAX, LIBRARIES_MAX, Libraries, NO_ROOM, PARSE_WORK } fr
 import { ADOPTED_RECORD, readLibrary, type StoredLibrary, storedOf } from './records.ts';
 
 const TOO_LARGE = 'ERR The library is larger than 1 MiB. Split it into several.';
-
-const tooManyWords = (args: Arguments): string =>
-  `ERR unknown subcommand or wrong number of arguments for '${args.quoted(1)}'. Try FUNCTION HELP.`;
 
 /** Returns the library of that source, or an error. `isTaken`: its name may not be used. */
 function compile(
@@ -72,7 +70,8 @@ export function* remove(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 /** The error for the words of FUNCTION FLUSH, or null. */
 function flushFault(args: Arguments): string | null {
   if (hasFlushSyntax(args, 2)) return null;
-  return args.count > 3 ? tooManyWords(args) : 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option';
+  if (args.count > 3) return badSubcommand(args, 'FUNCTION');
+  return 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option';
 }
 
 export function* flush(args: Arguments, keys: KeySpace, out: RespWriter): Job {
@@ -82,7 +81,7 @@ export function* flush(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 }
 
 export function* restore(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  if (args.count > 4) return out.error(tooManyWords(args));
+  if (args.count > 4) return out.error(badSubcommand(args, 'FUNCTION'));
   const policy = args.count === 3 ? 'APPEND' : args.oneOf(3, ['APPEND', 'REPLACE', 'FLUSH']);
   if (policy === null) {
     return out.error(

@@ -74,11 +74,8 @@ export const stats: Run = (_args, keys, out) => {
   out.string('engines');
   out.map(1);
   out.string('LUA');
-  out.map(2);
-  out.string('libraries_count');
-  out.integer(listed.length);
-  out.string('functions_count');
-  out.integer(listed.reduce((sum, { functions }) => sum + functions, 0));
+  const count = listed.reduce((sum, { functions }) => sum + functions, 0);
+  out.fields(Object.entries({ libraries_count: listed.length, functions_count: count }));
 };
 
 export const dump: Run = (_args, keys, out) =>

@@ -20,6 +20,7 @@ import { TYPE } from '../commands/collection.ts';
 import { GROUPS_MAX } from '../settings.ts';
 import { DATABASES } from '../types.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
+import type { RecordWrite } from './table/record.ts';
 
 export const HISTORY_VALUE_BYTES_MAX = 4096;
 export const HISTORY_HEAD_BYTES = 18;
@@ -28,18 +29,6 @@ export const NO_VALUE_BYTES = -1;
 const CHUNKS_MIN = 16;
 const CHUNK_BYTES_MAX = 256 * 1024;
 const UNKNOWN = -1;
-
-/** The value is `head` followed by `tail`. */
-export interface Written extends ChangedKey {
-  readonly head: Uint8Array;
-  readonly headAt: number;
-  readonly headBytes: number;
-  readonly tail: Uint8Array;
-  readonly tailAt: number;
-  readonly tailBytes: number;
-  readonly revision: number;
-  readonly isTyped: boolean;
-}
 
 /** The first three bytes of a record. */
 const headOf = (kind: number, type: number, database: number): number =>
@@ -152,7 +141,7 @@ export class History {
     this.gaps++;
   }
 
-  put(database: number, written: Written): void {
+  put(database: number, written: Omit<RecordWrite, 'deadline'>): void {
     if (database >= DATABASES) return;
     const { head, headAt, headBytes, tailBytes, isTyped } = written;
     const hasValue = !isTyped && headBytes + tailBytes <= HISTORY_VALUE_BYTES_MAX;

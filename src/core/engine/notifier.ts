@@ -16,7 +16,8 @@ import { EXPIRY, TX } from '../transaction.ts';
 import { DATABASES } from '../types.ts';
 import type { ChangedKey } from './change-lane.ts';
 import { DEL, EXPIRE, MOVE, NEW, RENAME, STEP_EVENTS } from './key-events.ts';
-import { MESSAGE_BYTES, type MessageTarget, type Published } from './messages.ts';
+import { MESSAGE_BYTES, type Published } from './messages.ts';
+import type { DraftMessages } from './transactions/draft-messages.ts';
 
 const KEYSPACE = classOfLetter('K');
 const KEYEVENT = classOfLetter('E');
@@ -38,17 +39,9 @@ interface Key extends ChangedKey {
   readonly exists: boolean;
 }
 
-/** The part of DraftMessages that it uses. */
-interface Messages {
-  readonly target: MessageTarget | null;
-  keep(message: Published): void;
-  commit(): void;
-  clear(): void;
-}
-
 export class Notifier {
   readonly #classes: number;
-  readonly #messages: Messages;
+  readonly #messages: DraftMessages;
   #command: { readonly events: Events | null; readonly args: Arguments } | null = null;
   /** The keys that the running step or command has changed, and whether each existed before. */
   readonly #changed = new Map<Key, boolean>();
@@ -57,7 +50,7 @@ export class Notifier {
   #named: readonly KeyEvent[] = [];
   #requestBytes = 0;
 
-  constructor(classes: number, messages: Messages) {
+  constructor(classes: number, messages: DraftMessages) {
     this.#classes = classes;
     this.#messages = messages;
   }

@@ -7,8 +7,8 @@ import type { Job } from '../budget/job.ts';
 import { ENCODING, expect } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import type { RdbOutput } from './output.ts';
-import type { ModuleType, Part } from './parts.ts';
-import type { ValueReader } from './values.ts';
+import type { ModuleType } from './parts.ts';
+import { element, type ValueReader } from './values.ts';
 
 export const MODULE_ITEM = {
   END: 0,
@@ -57,9 +57,6 @@ export function moduleIdIn(payload: Uint8Array): bigint | null {
   return new DataView(payload.buffer, payload.byteOffset).getBigUint64(PAYLOAD_ID.AT);
 }
 
-const partOf = (value: Uint8Array): Part =>
-  value === TOO_LONG ? { kind: 'gap' } : { kind: 'element', value };
-
 /** Reads what follows the id of a value with exactly one string. `title` names the value in messages. */
 export const oneStringReader = (
   type: ModuleType,
@@ -72,7 +69,7 @@ export const oneStringReader = (
     const stored = yield* input.string();
     const value = stored === TOO_LONG ? stored : convert(stored);
     expect((yield* input.length()) === MODULE_ITEM.END, `items follow the text of a ${title}`);
-    sink(partOf(value));
+    sink(element(value));
   },
 });
 
@@ -82,7 +79,7 @@ export const stringsReader = (type: ModuleType, title: string): ValueReader => (
   *read(input, sink) {
     for (let kind = yield* input.length(); kind !== MODULE_ITEM.END; kind = yield* input.length()) {
       expect(kind === MODULE_ITEM.STRING, `a ${title} has an item that is no string`);
-      sink(partOf(yield* input.string()));
+      sink(element(yield* input.string()));
       if (input.meter.isDue) yield;
     }
   },

@@ -36,7 +36,7 @@ const SPECIAL_SCORES: Partial<Record<number, number>> = {
 };
 const SCORE_BYTES_MAX = 255;
 
-const element = (value: Uint8Array): Part =>
+export const element = (value: Uint8Array): Part =>
   value === TOO_LONG ? GAP : { kind: 'element', value };
 
 const field = (name: Uint8Array, value: Uint8Array, expiresAtMs: number | null): Part =>

@@ -28,7 +28,7 @@ import {
   SETTINGS_BYTES,
   withTail,
 } from '../../settings.ts';
-import { type Configuration, type Settings, type SnapshotMeta, TABLES } from '../../types.ts';
+import { type Settings, type SnapshotMeta, TABLES } from '../../types.ts';
 
 export const SNAPSHOT_VERSION = 1;
 export const BLOCK_HEADER_BYTES = 32;
@@ -225,7 +225,12 @@ export function decodeHead(
   if (hasLeaseClock && !isSafeU64(bytes, at + LEASE_LAG_AT)) return null;
   const keys = getU64(bytes, at + 40);
   return {
-    meta: metaOf(bytes, at, group, configuration),
+    meta: {
+      group,
+      index: getU64(bytes, at) as LogIndex,
+      term: getU64(bytes, at + 8) as Term,
+      configuration,
+    },
     logTime: getU64(bytes, at + LOG_TIME_AT),
     revision: getU64(bytes, at + 24),
     chainLow: getU32(bytes, at + 32),
@@ -246,20 +251,6 @@ export function decodeHead(
     digestLow: getU32(bytes, at + 72),
     digestHigh: getU32(bytes, at + 76),
     settings,
-  };
-}
-
-function metaOf(
-  bytes: Uint8Array,
-  at: number,
-  group: GroupId,
-  configuration: Configuration,
-): SnapshotMeta {
-  return {
-    group,
-    index: getU64(bytes, at) as LogIndex,
-    term: getU64(bytes, at + 8) as Term,
-    configuration,
   };
 }
 

@@ -3,8 +3,9 @@
  * writes. With this, a page reads only the changes in its own range, and not all of them again.
  */
 
-import { type Budget, WORK } from '../../budget/budget.ts';
-import type { Hashed } from '../table/iterator.ts';
+import { WORK } from '../../budget/budget.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 
 const BITS = 12;
 export const BUCKETS = 1 << BITS;
@@ -14,20 +15,13 @@ const ADDED_AT_ONCE = 256;
 
 export const bucketOf = (hashHigh: number): number => hashHigh >>> (32 - BITS);
 
-/** The part of a draft that it reads. */
-interface Changes<Key> {
-  readonly changed: readonly Key[];
-  readonly changedCount: number;
-  readonly budget: Budget;
-}
-
-export class ChangeBuckets<Key extends Hashed> {
-  readonly #buckets: (Key[] | null)[] = new Array(BUCKETS).fill(null);
+export class ChangeBuckets {
+  readonly #buckets: (DraftKey[] | null)[] = new Array(BUCKETS).fill(null);
   /** It has the first so many of the draft's changed keys. */
   #count = 0;
 
   /** Adds some of the keys that have changed since. False: it had them all. */
-  addSome({ changed, changedCount, budget }: Changes<Key>): boolean {
+  addSome({ changed, changedCount, budget }: Draft): boolean {
     const end = Math.min(changedCount, this.#count + ADDED_AT_ONCE);
     if (this.#count === end) return false;
     budget.spent += (WORK.KEY / 2) * (end - this.#count);
@@ -47,7 +41,7 @@ export class ChangeBuckets<Key extends Hashed> {
     return first;
   }
 
-  keysIn(bucket: number): readonly Key[] {
+  keysIn(bucket: number): readonly DraftKey[] {
     return this.#buckets[bucket] ?? [];
   }
 }

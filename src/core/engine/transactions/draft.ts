@@ -93,7 +93,7 @@ export class Draft {
   /** A script of level 5 or later runs. Its fuel bounds its listings, so they count no `workBytes`. */
   isInLongScript = false;
   /** Its listings make and use it. */
-  changeBuckets: ChangeBuckets<DraftKey> | null = null;
+  changeBuckets: ChangeBuckets | null = null;
   /** How many changed keys the commit has prepared, and how many it has stored. */
   preparedCount = 0;
   committedCount = 0;
@@ -125,11 +125,6 @@ export class Draft {
 
   constructor(budget: Budget) {
     this.budget = budget;
-  }
-
-  /** Another draft with the same budget, which has none of this one's changes. */
-  newSibling(): Draft {
-    return new Draft(this.budget);
   }
 
   get store(): StoreState {

@@ -67,7 +67,7 @@ export class KeyWalk implements Hashed {
   #changes: Heap<DraftKey> | null = null;
   #sorted = 0;
   /** Not null: `#changes` has only those of one bucket, and the next comes from here. */
-  #buckets: ChangeBuckets<DraftKey> | null = null;
+  #buckets: ChangeBuckets | null = null;
   #nextBucket = BUCKETS;
   /** The last shard that was found to have a key that has not expired. */
   #liveShard = -1;
@@ -128,7 +128,7 @@ export class KeyWalk implements Hashed {
     if (isToCome) this.#changes.push(key);
   }
 
-  #addBucket(buckets: ChangeBuckets<DraftKey>): void {
+  #addBucket(buckets: ChangeBuckets): void {
     const bucket = buckets.firstFrom(this.#nextBucket);
     const keys = buckets.keysIn(bucket);
     this.#draft.budget.spent += bucket - this.#nextBucket + WORK.CELL * keys.length;

@@ -9,7 +9,7 @@
 
 import type { Job } from '../../budget/job.ts';
 import { type Meter, meterOf } from '../../budget/meter.ts';
-import { refusalIn } from '../../budget/refusal.ts';
+import { orRefusal, refusalIn } from '../../budget/refusal.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
 import { CELL_PART_BYTES_MAX, type Collection } from '../../commands/collection.ts';
@@ -103,8 +103,9 @@ function* decode(
   const payload = yield* openPayload(bytes, meter);
   if (payload === null) return WRONG_FRAME_TEXT;
   const source = { payload, meter, level: keys.level, types };
-  const name = yield* typeIn(source);
-  if (name === null) return BAD_FORMAT;
+  const reader = yield* orRefusal(openValue(inputOf(payload, meter, 0), source));
+  if (reader === null || typeof reader === 'string') return BAD_FORMAT;
+  const name = reader.type;
   const size = new Size();
   const damage = yield* refusalIn(read(source, size.add));
   if (damage !== null) return damage === TOO_LARGE ? `${BAD_FORMAT}: ${TOO_LARGE}` : BAD_FORMAT;
@@ -122,17 +123,7 @@ function* decode(
   return (yield* refusalIn(read(source, add))) === null ? collection : BAD_FORMAT;
 }
 
-/** Returns the name of the value's type, or null if that type does not exist at this feature level. */
-function* typeIn(source: Source): Job<string | null> {
-  const found = { type: null as string | null };
-  function* look(): Job {
-    found.type = (yield* openValue(inputOf(source.payload, source.meter, 0), source))?.type ?? null;
-  }
-  yield* refusalIn(look());
-  return found.type;
-}
-
-/** Reads what precedes the parts of the value. */
+/** Reads what precedes the parts of the value. Null: its type does not exist at this feature level. */
 function* openValue(input: RdbInput, { payload, level, types }: Source): Job<ValueReader | null> {
   const encoding = yield* input.byte();
   if (encoding !== ENCODING.MODULE) return readerOf(encoding, payload.version);

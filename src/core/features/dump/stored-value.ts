@@ -28,14 +28,11 @@ import { memberOf, orderedOf, scoreIn } from '../zsets/public.ts';
 /** `read` is called at each of these cells. */
 function each<Item>(cells: Cells, read: (rank: number) => Item, ranks?: Ranks): Counted<Item> {
   const { from, to } = ranks ?? { from: 0, to: cells.count };
-  function* items() {
-    for (let rank = from; rank < to; rank++) {
-      if (rank === from) cells.seek(rank);
-      else cells.next();
-      yield read(rank);
-    }
-  }
-  return { count: to - from, items: items() };
+  return byRank({ from, to }, (rank) => {
+    if (rank === from) cells.seek(rank);
+    else cells.next();
+    return read(rank);
+  });
 }
 
 /** Like `each`, for a `read` that moves the cells itself. */

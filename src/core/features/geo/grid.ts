@@ -31,6 +31,15 @@ export class Position {
   }
 }
 
+/** Null: the place is off the map, or one of its numbers is NaN. */
+export function positionAt(longitude: number, latitude: number): Position | null {
+  if (!(Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX)) return null;
+  const position = new Position();
+  position.longitude = longitude;
+  position.latitude = latitude;
+  return position;
+}
+
 /** Packs bits 0, 2, 4 and so on. */
 function evenBits(word: number): number {
   let bits = word & 0x5555_5555;

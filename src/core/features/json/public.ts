@@ -2,5 +2,5 @@
 export { JSON_DOCUMENT, JSON_TYPE, textOf } from './document.ts';
 export { compactText } from './parse.ts';
 export { type JsonPath, PATH_BYTE_WORK, parsePath } from './path.ts';
-export { selectNodes } from './select.ts';
+export { select } from './select.ts';
 export { type JsonTree, NO_NODE, type Node, treeOf } from './tree.ts';

@@ -1,21 +1,17 @@
 /** Finds the values of a document that a path matches, in the order of RFC 9535. */
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
-import { orRefusal, refuse } from '../../budget/refusal.ts';
+import { refuse } from '../../budget/refusal.ts';
 import { areEqual, orderOf, type Value } from './compare.ts';
 import { MATCHES_MAX, PATH_BYTES_MAX } from './limits.ts';
-import type { Comparison, JsonPath, Operand, Operator, Slice, Step, Test } from './path.ts';
+import type { Comparison, Operand, Operator, Slice, Step, Test } from './path.ts';
 import { Pattern } from './pattern.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';
 
 const TOO_MANY = `ERR the path matches more than ${MATCHES_MAX} values`;
 const TEST_WORK = 4 * WORK.CELL;
 
-/** Returns the matches, or the error reply. A node may be among them more than once. */
-export const selectNodes = (tree: JsonTree, path: JsonPath): Job<Node[] | string> =>
-  orRefusal(select(tree, path.steps));
-
-/** Like `selectNodes`, but it refuses. */
+/** Returns the matches, or refuses. A node may be among them more than once. */
 export const select = (tree: JsonTree, steps: readonly Step[]): Job<Node[]> =>
   new Selection(tree).follow(ROOT, steps);
 

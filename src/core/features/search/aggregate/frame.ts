@@ -1,4 +1,4 @@
-/** What surrounds the rows in a reply of FT.AGGREGATE or FT.CURSOR READ. */
+/** What surrounds the rows in a reply of FT.SEARCH, FT.AGGREGATE or FT.CURSOR READ. */
 import type { Rows } from '../../../commands/result-reader.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 

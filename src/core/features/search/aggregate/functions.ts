@@ -3,7 +3,7 @@ import { binaryLogarithm, exponential, naturalLogarithm } from '../../../../base
 import { squareRoot } from '../../../../base/trigonometry.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { refuse } from '../../../budget/refusal.ts';
-import { LATITUDE_MAX, LONGITUDE_MAX, metersBetween, Position } from '../../geo/public.ts';
+import { metersBetween, positionAt } from '../../geo/public.ts';
 import { foldCase } from '../text/folding.ts';
 import type { AggregateMeter } from './limits.ts';
 import {
@@ -113,15 +113,6 @@ const parsetime = ofTexts(0, ([text, pattern = DEFAULT_TIME_FORMAT], meter) => {
   return parseTime(text!, pattern);
 });
 
-function positionOf(longitude: number | null, latitude: number | null): Position | null {
-  if (longitude === null || latitude === null) return null;
-  if (!(Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX)) return null;
-  const position = new Position();
-  position.longitude = longitude;
-  position.latitude = latitude;
-  return position;
-}
-
 /** Each place is one text, `longitude,latitude`, or two numbers. The meters have two decimals. */
 const geodistance: Compute = (values, meter) => {
   const parts = values.flatMap<Value>((value) => {
@@ -130,8 +121,8 @@ const geodistance: Compute = (values, meter) => {
     return value.split(',', 3).map((part) => part.trim());
   });
   if (parts.length !== 4) return null;
-  const numbers = parts.map((part) => numberOf(part, meter));
-  const [from, to] = [0, 2].map((at) => positionOf(numbers[at]!, numbers[at + 1]!));
+  const numbers = parts.map((part) => numberOf(part, meter) ?? Number.NaN);
+  const [from, to] = [0, 2].map((at) => positionAt(numbers[at]!, numbers[at + 1]!));
   meter.work(WORK.KEY);
   return from && to ? Math.round(100 * metersBetween(from, to)) / 100 : null;
 };

@@ -3,10 +3,10 @@
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import type { IndexReader } from '../index/index-reader.ts';
 import { searchSpaceOf } from '../index/search-indexes.ts';
 import { indexNamed } from './catalog.ts';
 import type { Definition } from './definition.ts';
-import type { IndexReader } from './reader.ts';
 
 /** Finds an index by its name or an alias. Only database 0 has indexes. */
 export function findDefinition(keys: KeySpace, name: string): Definition | null {

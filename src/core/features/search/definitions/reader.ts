@@ -1,5 +1,5 @@
 /**
- * An index as a running command sees it: with the request's own writes, and without expired keys.
+ * What commands read from an index. index/index-reader.ts opens the lists and documents.
  *
  * 1. A document is a number. It stands for one key while the command runs, and means nothing afterwards.
  *    Its order is not that of the keys, and differs in a restored cluster.
@@ -8,7 +8,6 @@
  * 3. All strings have one character for each byte.
  */
 import type { Span } from '../../../commands/collection.ts';
-import type { Attribute, Definition } from './definition.ts';
 
 /** Stored documents count from 0, and fill gaps. Those that the reader has indexed itself start here. */
 export const FIRST_UNSTORED = 2 ** 29;
@@ -58,26 +57,6 @@ export interface NumberRange {
   readonly excludesMax: boolean;
 }
 
-/** Different terms in the order of their bytes. Some may have no documents unless `areSizesExact`. */
-export interface Terms {
-  /** Null: there is no further term. */
-  next(): string | null;
-}
-
-/** What the index keeps of one document. */
-export interface IndexedDocument {
-  readonly key: string;
-  /** The sum of its words' weights, without stop words. It is rounded to a whole number. */
-  readonly length: number;
-  /** The same sum for the one word that has the largest. */
-  readonly frequencyMax: number;
-  /** For NUMERIC, its different numbers. For GEO, the scores of its places (geo/grid.ts). */
-  numbers(attribute: Attribute): number[];
-  tags(attribute: Attribute): string[];
-  /** The work that those two have done so far, in the steps of a search. The caller counts it. */
-  readonly steps: number;
-}
-
 /** The content of a document's key. A span is valid until the next call. */
 export interface Source {
   /** For JSON: the document's text. */
@@ -90,47 +69,3 @@ export interface Source {
 
 /** For each attribute's position, the document's packed vectors. */
 export type Vectors = readonly (readonly Uint8Array[])[];
-
-export interface IndexReader {
-  readonly definition: Definition;
-  /** These two are always exact: the number of documents, and the sum of their lengths. */
-  readonly documentCount: number;
-  readonly totalLength: number;
-  /** The stored documents that the reader leaves out. Their keys have changed or expired. */
-  readonly hidden: ReadonlySet<number>;
-  /** The vectors of the documents from FIRST_UNSTORED on, in their order. */
-  readonly unstoredVectors: readonly Vectors[];
-  /** True if nothing is hidden, which is the usual case. */
-  readonly areSizesExact: boolean;
-
-  all(): Postings;
-  /** All documents: first those from FIRST_UNSTORED on, then the others in the order of their keys. */
-  byKey(): Entries;
-  /** The tag must be normalized. With INDEXEMPTY it may be empty. */
-  tag(attribute: Attribute, tag: string): Postings;
-  /** The documents that have the folded word in any TEXT attribute. The empty word is for INDEXEMPTY. */
-  word(word: string): Postings;
-  /** The documents with a word whose `indexedStemOf` this is, in attributes without NOSTEM. */
-  stem(stem: string): Postings;
-  /** The documents with a word whose `soundOf` this is, in attributes with PHONETIC. */
-  sound(sound: string): Postings;
-  /** Only an attribute with INDEXMISSING has such documents. */
-  missing(attribute: Attribute): Postings;
-  /** For NUMERIC, and for the scores of GEO. */
-  numbers(attribute: Attribute, range: NumberRange, isDescending?: boolean): NumberEntries;
-  /** The words of all TEXT attributes that start with the prefix. */
-  words(prefix: string): Terms;
-  tags(attribute: Attribute, prefix: string): Terms;
-
-  keyOf(document: number): string;
-  /** It costs one search of the tree, or less soon after a lower document. */
-  document(document: number): IndexedDocument;
-  /** The same as that field of `document`, at almost no cost. */
-  lengthOf(document: number, kind: Length): number;
-  /** Null: the key is no document of this index. */
-  documentOf(key: string): number | null;
-  /** The key joins the request's draft, and counts towards its limit on work. */
-  source(document: number): Source;
-  /** The same content, for any number of documents. It is valid until the next call, and is no use of the key. */
-  peek(document: number): Source;
-}

@@ -8,13 +8,13 @@ import type { Arguments } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { searchSpaceOf } from '../index/search-indexes.ts';
+import type { IndexStatus } from '../index/status.ts';
 import { vectorInfo } from '../vectors/attribute.ts';
 import { commandsOfCatalog } from './catalog.ts';
 import { definitionAt, mayAccess, missingIndex, NOT_ALL_KEYS } from './changes.ts';
 import { ATTRIBUTE_FLAGS, type Attribute, attributeNamed, type Definition } from './definition.ts';
 import { openIndex } from './open.ts';
 import { NO_DOCUMENT } from './reader.ts';
-import type { IndexStatus } from './search-space.ts';
 
 const MEBIBYTE = 1024 * 1024;
 /** The work of writing the figures of FT.INFO. */
@@ -172,9 +172,8 @@ export function* tagValues(args: Arguments, keys: KeySpace, out: RespWriter): Jo
   const index = yield* openIndex(keys, definition);
   if (typeof index === 'string') return out.error(index);
   const { mark } = out;
-  const tags = index.tags(attribute, '');
   let count = 0;
-  for (let tag = tags.next(); tag !== null; tag = tags.next()) {
+  for (const tag of index.tags(attribute, '')) {
     if (index.areSizesExact || index.tag(attribute, tag).next() !== NO_DOCUMENT) {
       out.string(tag);
       count++;

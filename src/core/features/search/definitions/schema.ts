@@ -4,7 +4,8 @@
  */
 import { parseDouble } from '../../../../base/double.ts';
 import { refusalOf, refuse } from '../../../budget/refusal.ts';
-import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import { Arguments, latin1Bytes, spanOfText } from '../../../commands/arguments.ts';
+import { parsePath } from '../../json/public.ts';
 import { foldCase } from '../text/folding.ts';
 import { DEFAULT_STOP_WORDS } from '../text/words.ts';
 import { readVectorOptions, type VectorOptions } from '../vectors/attribute.ts';
@@ -18,7 +19,6 @@ import {
   NAME_BYTES_MAX,
   PREFIXES_MAX,
 } from './definition.ts';
-import { pathFault } from './values.ts';
 
 const USUAL_STOP_WORDS: ReadonlySet<string> = new Set(DEFAULT_STOP_WORDS);
 const WEIGHT_MAX = 1_000_000;
@@ -130,8 +130,8 @@ class SchemaReader {
   #attribute(position: number, keyType: Definition['keyType']): Attribute {
     const identifier = this.#name('A field');
     const name = this.#takes('AS') ? this.#name('The name after AS') : identifier;
-    const fault = keyType === 'JSON' ? pathFault(identifier) : null;
-    if (fault !== null) refuse(`Invalid JSONPath '${identifier}': ${fault}`);
+    const path = keyType === 'JSON' ? parsePath(spanOfText(identifier)) : null;
+    if (typeof path === 'string') refuse(`Invalid JSONPath '${identifier}': ${path}`);
     if (this.#takes('GEOSHAPE')) refuse(unsupported('GEOSHAPE'));
     const type = this.#oneOf(TYPES);
     if (type === null) refuse(`Invalid field type for field \`${name}\``);

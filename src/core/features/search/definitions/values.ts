@@ -10,16 +10,17 @@
 import { parseDouble } from '../../../../base/double.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
+import { orRefusal } from '../../../budget/refusal.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
-import { LATITUDE_MAX, LONGITUDE_MAX, Position, scoreOf } from '../../geo/public.ts';
+import { positionAt, scoreOf } from '../../geo/public.ts';
 import {
   type JsonPath,
   type JsonTree,
   NO_NODE,
   type Node,
   parsePath,
-  selectNodes,
+  select,
 } from '../../json/public.ts';
 import { readingWork } from '../../zsets/public.ts';
 import { withoutBlanks } from '../text/tags.ts';
@@ -52,11 +53,6 @@ function wrongType({ name, type, vector }: Attribute): string {
 /** Only a cache. */
 const PATHS = new WeakMap<Attribute, JsonPath>();
 
-export function pathFault(identifier: string): string | null {
-  const path = parsePath(spanOf(latin1Bytes(identifier)));
-  return typeof path === 'string' ? path : null;
-}
-
 /** For an attribute of an index of JSON. */
 export function pathOf(attribute: Attribute): JsonPath {
   let path = PATHS.get(attribute);
@@ -79,13 +75,9 @@ function placeIn(text: Span, meter: Meter): number | null {
   const trimmed = withoutBlanks(latin1(viewOf(text)));
   const parts = trimmed.split(trimmed.includes(',') ? ',' : ' ');
   if (parts.length !== 2) return null;
-  const position = new Position();
   const degrees = parts.map((part) => numberIn(spanOf(latin1Bytes(withoutBlanks(part))), meter));
-  position.longitude = degrees[0] ?? Number.NaN;
-  position.latitude = degrees[1] ?? Number.NaN;
-  const { longitude, latitude } = position;
-  const isOnMap = Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX;
-  return isOnMap ? scoreOf(position) : null;
+  const position = positionAt(degrees[0] ?? Number.NaN, degrees[1] ?? Number.NaN);
+  return position === null ? null : scoreOf(position);
 }
 
 /** The value of a hash's field, or of a string in JSON. Null: it has the wrong type. */
@@ -104,7 +96,7 @@ export function valuesInField(attribute: Attribute, field: Span | null, meter: M
 }
 
 export function* valuesInJson(attribute: Attribute, tree: JsonTree): Job<Values> {
-  const matches = yield* selectNodes(tree, pathOf(attribute));
+  const matches = yield* orRefusal(select(tree, pathOf(attribute).steps));
   if (typeof matches === 'string') return matches;
   if (matches.length === 0) return null;
   const values: Value[] = [];

@@ -18,7 +18,7 @@ import { latin1 } from '../../../commands/arguments.ts';
 import type { Span } from '../../../commands/collection.ts';
 import { putScore, SCORE_BYTES, scoreIn } from '../../zsets/public.ts';
 import type { Attribute, Definition } from '../definitions/definition.ts';
-import type { IndexedDocument, Occurrences } from '../definitions/reader.ts';
+import type { Occurrences } from '../definitions/reader.ts';
 
 export const KIND = {
   TOTALS: '\x00',
@@ -177,7 +177,9 @@ export function frequencyIn({ source, at, bytes }: Span, weights: readonly numbe
 
 /** What the value of a DOCUMENT cell holds beside its key and terms. Each is a u32. */
 export interface DocumentSizes {
+  /** The sum of its words' weights, without stop words. It is rounded to a whole number. */
   readonly length: number;
+  /** The same sum for the one word that has the largest. */
   readonly frequencyMax: number;
   /** What its vectors count towards the quota. */
   readonly vectorBytes: number;
@@ -194,10 +196,11 @@ export function documentValue(key: string, sizes: DocumentSizes, terms: Iterable
 }
 
 /** Reads the value of a DOCUMENT cell. It is valid until the tree changes. */
-export class DocumentCell implements IndexedDocument, DocumentSizes {
+export class DocumentCell implements DocumentSizes {
   readonly length: number;
   readonly frequencyMax: number;
   readonly vectorBytes: number;
+  /** The work that `numbers` and `tags` have done so far, in the steps of a search. The caller counts it. */
   steps = 0;
   readonly #value: Span;
 
@@ -219,6 +222,7 @@ export class DocumentCell implements IndexedDocument, DocumentSizes {
     return terms;
   }
 
+  /** For NUMERIC, its different numbers. For GEO, the scores of its places (geo/grid.ts). */
   numbers(attribute: Attribute): number[] {
     return this.#rests(KIND.NUMBER, attribute).map(scoreIn);
   }

@@ -25,15 +25,13 @@ import {
   writeSearchCatalog,
 } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
-import type { IndexReader } from '../definitions/reader.ts';
-import type { IndexStatus } from '../definitions/search-space.ts';
 import { analyze } from './analysis.ts';
 import { nameIn } from './cells.ts';
-import { DraftIndex } from './draft-index.ts';
+import { IndexReader } from './index-reader.ts';
 import { sourceOf } from './key-source.ts';
 import { Overlay } from './overlay.ts';
 import type { SearchIndexes } from './search-indexes.ts';
-import { statusOf } from './status.ts';
+import { type IndexStatus, statusOf } from './status.ts';
 import { covering, IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
 
 /** The work of writing one byte of the catalog's record. */
@@ -48,7 +46,7 @@ const byId = ({ indexes, dropping }: SearchCatalog): Map<number, Definition> =>
   new Map([...indexes, ...dropping].map((definition) => [definition.id, definition]));
 
 /** The key's name, if an index may have to follow its change. */
-function changedName({ slab, scratch }: StoreState, key: DraftKey, catalog: SearchCatalog) {
+export function changedName({ slab, scratch }: StoreState, key: DraftKey, catalog: SearchCatalog) {
   if (key.database !== 0 || (key.hasOnlyNewDeadline && catalog.dropping.length === 0)) return null;
   if (!(key.exists && isIndexable(key.type))) {
     const { record } = scratch;
@@ -57,17 +55,6 @@ function changedName({ slab, scratch }: StoreState, key: DraftKey, catalog: Sear
     if (!record.isTyped || !isIndexable(record.bytes[record.valueAt]!)) return null;
   }
   return nameIn(key.key, key);
-}
-
-/** False: the draft can be committed without an update of the indexes. */
-export function concernsIndexes(search: SearchIndexes, draft: Draft): boolean {
-  const { catalog, request } = search;
-  if (!draft.isChanged) return false;
-  if (request !== null && request.catalog !== catalog) return true;
-  if (draft.changedCount !== 1) return search.isUsed;
-  const name = changedName(draft.store, draft.changed[0]!, catalog);
-  if (name === null) return false;
-  return catalog.dropping.length > 0 || covering(catalog.indexes, name, search).length > 0;
 }
 
 export class DraftSearch {
@@ -124,7 +111,7 @@ export class DraftSearch {
     const overlay = new Overlay(this.#search, this.#draft, definition);
     if (!(yield* overlay.addUnbuilt())) return overlay.builtShare;
     yield* overlay.addChanges();
-    return new DraftIndex(this.#search, this.#draft, overlay);
+    return new IndexReader(this.#search, this.#draft, overlay);
   }
 
   *status(definition: Definition): Job<IndexStatus> {

@@ -5,8 +5,7 @@
  * request's changes are undone.
  */
 import { getU16 } from '../../../../base/bytes.ts';
-import type { Ranks } from '../../../commands/collection.ts';
-import { CELL_OVERHEAD_BYTES, type Span } from '../../../commands/collection.ts';
+import { CELL_OVERHEAD_BYTES, type Ranks, type Span } from '../../../commands/collection.ts';
 import { newPart, type Part } from '../../../engine/collections/cursor.ts';
 import { derivedRoot, setDerivedRoot } from '../../../engine/collections/garbage.ts';
 import { CHILD, getU48, PAGE, quotaOfCell } from '../../../engine/collections/page.ts';

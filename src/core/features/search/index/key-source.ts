@@ -5,8 +5,7 @@ import { type Collection, type Span, spanOf, viewOf } from '../../../commands/co
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { textOf } from '../../json/public.ts';
-import type { Definition } from '../definitions/definition.ts';
-import { KEY_TYPES } from '../definitions/definition.ts';
+import { type Definition, KEY_TYPES } from '../definitions/definition.ts';
 import type { Source } from '../definitions/reader.ts';
 
 /** The tree follows what is `stored`, which includes expired fields. A search sees what is `live`. */

@@ -6,13 +6,11 @@ import { spanOfText } from '../../../commands/arguments.ts';
 import type { Span } from '../../../commands/collection.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import {
-  type Entries,
   FIRST_UNSTORED,
   NO_DOCUMENT,
   type NumberEntries,
   type Occurrences,
   type Postings,
-  type Terms,
 } from '../definitions/reader.ts';
 import {
   DocumentCell,
@@ -167,56 +165,32 @@ export class CellList implements Postings, NumberEntries {
 }
 
 /** The overlay's documents, and then the stored ones in the order of their keys. */
-export class DocumentsByKey implements Entries {
-  readonly size: number;
-  readonly #overlay: Overlay;
-  readonly #tree: IndexTree;
-  #added = 0;
-  #storedLeft: number;
-
-  constructor(state: StoreState, overlay: Overlay) {
-    this.#overlay = overlay;
-    this.#tree = new IndexTree(state);
-    const { from, to } = this.#tree.ranksOf(overlay.head + KIND.NAME, overlay.head + KIND.FAILURE);
-    this.#storedLeft = to - from;
-    this.size = to - from + overlay.vectors.length;
-  }
-
-  next(): number {
-    const { vectors, hidden } = this.#overlay;
-    if (this.#added < vectors.length) return FIRST_UNSTORED + this.#added++;
-    while (this.#storedLeft > 0) {
-      const document = documentIn(this.#tree.value);
-      if (--this.#storedLeft > 0) this.#tree.next();
-      if (!hidden.has(document)) return document;
-    }
-    return NO_DOCUMENT;
+export function* documentsByKey(state: StoreState, overlay: Overlay): Generator<number, void> {
+  const { head, vectors, hidden } = overlay;
+  const tree = new IndexTree(state);
+  const { from, to } = tree.ranksOf(head + KIND.NAME, head + KIND.FAILURE);
+  for (let added = 0; added < vectors.length; added++) yield FIRST_UNSTORED + added;
+  for (let rank = from; rank < to; rank++) {
+    const document = documentIn(tree.value);
+    if (rank + 1 < to) tree.next();
+    if (!hidden.has(document)) yield document;
   }
 }
 
-/** The different texts of the terms that begin with `start`, from a prefix on. */
-export class TermList implements Terms {
-  readonly #overlay: Overlay;
-  readonly #start: string;
-  readonly #prefix: string;
-  /** The next term is the first from this key on. */
-  #from: string;
-
-  constructor(overlay: Overlay, start: string, prefix: string) {
-    this.#overlay = overlay;
-    this.#start = overlay.head + start;
-    this.#prefix = this.#start + escaped(prefix);
-    this.#from = this.#prefix;
-  }
-
-  next(): string | null {
-    const { tree, keys } = this.#overlay;
-    const stored = tree.rankOf(this.#from) < tree.count ? textIn(tree.key) : null;
-    const added = keys[placeOf(keys, this.#from)] ?? null;
+/**
+ * The different texts with this prefix among the terms of one kind, in the order of their bytes. Some
+ * may have no documents unless `IndexReader.areSizesExact`.
+ */
+export function* termsFrom({ head, tree, keys }: Overlay, kind: string, prefix: string) {
+  const start = head + kind;
+  const first = start + escaped(prefix);
+  for (let from = first; ; ) {
+    const stored = tree.rankOf(from) < tree.count ? textIn(tree.key) : null;
+    const added = keys[placeOf(keys, from)] ?? null;
     const key = stored === null || (added !== null && added < stored) ? added : stored;
-    if (key === null || !key.startsWith(this.#prefix)) return null;
-    const term = key.slice(0, key.indexOf(TEXT_END, this.#start.length));
-    this.#from = `${term}\x01`;
-    return unescaped(term.slice(this.#start.length));
+    if (key === null || !key.startsWith(first)) return;
+    const term = key.slice(0, key.indexOf(TEXT_END, start.length));
+    from = `${term}\x01`;
+    yield unescaped(term.slice(start.length));
   }
 }

@@ -17,7 +17,6 @@ import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { COMPLETE } from '../../ranges/public.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
-import { UNBUILT } from '../definitions/search-space.ts';
 import { type Analysis, analyze } from './analysis.ts';
 import {
   AFTER_DOCUMENTS,
@@ -35,6 +34,8 @@ import type { SearchIndexes } from './search-indexes.ts';
 import { coveredName } from './stored-keys.ts';
 import { REQUEST_WORK_MAX } from './update.ts';
 
+/** A search indexes by itself what the build has not reached, if that is no more than this. */
+export const UNBUILT = { DOCUMENTS_MAX: 10_000, KEYS_MAX: 1_000_000 } as const;
 /** What a cell counts towards the request's limit on work, beside its bytes. */
 const CELL_BYTES = 128;
 /** The unbuilt part may take so much of that limit. */

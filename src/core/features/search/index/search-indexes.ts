@@ -33,7 +33,7 @@ import {
 } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
 import { nameIn } from './cells.ts';
-import { concernsIndexes, DraftSearch } from './draft-search.ts';
+import { changedName, DraftSearch } from './draft-search.ts';
 import { IndexTree } from './index-tree.ts';
 import { Lengths } from './lengths.ts';
 import { analyzeStored } from './stored-keys.ts';
@@ -128,7 +128,13 @@ export class SearchIndexes implements Derived, Meter {
   }
 
   concerns(draft: Draft): boolean {
-    return concernsIndexes(this, draft);
+    const { catalog, request } = this;
+    if (!draft.isChanged) return false;
+    if (request !== null && request.catalog !== catalog) return true;
+    if (draft.changedCount !== 1) return this.isUsed;
+    const name = changedName(draft.store, draft.changed[0]!, catalog);
+    if (name === null) return false;
+    return catalog.dropping.length > 0 || covering(catalog.indexes, name, this).length > 0;
   }
 
   update(): number {

@@ -18,9 +18,10 @@ import { RESULT_HEAD_BYTES } from '../../../commands/result-reader.ts';
 import { hasGarbage } from '../../../engine/collections/garbage.ts';
 import { contentDigest, logicalBytes } from '../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../types.ts';
-import { type Entries, type IndexReader, NO_DOCUMENT } from '../definitions/reader.ts';
-import { UNBUILT } from '../definitions/search-space.ts';
+import { type Entries, NO_DOCUMENT } from '../definitions/reader.ts';
 import { DOCUMENT_MAX } from './analysis.ts';
+import type { IndexReader } from './index-reader.ts';
+import { UNBUILT } from './overlay.ts';
 import { searchOf } from './search-indexes.ts';
 
 const CONFIG = { regionBytes: 1024 * 1024, preimageBytesMax: 2 ** 24, expiredPerEntryMax: 256 };
@@ -158,7 +159,11 @@ test('a reader leaves out expired keys and fields that no entry has removed yet'
     expect(keysIn(index, index.missing(g!))).toEqual(['k:3']);
     expect(keysIn(index, index.numbers(n!, range))).toEqual(['k:2', 'k:3']);
     expect(keysIn(index, index.numbers(n!, range, true))).toEqual(['k:3', 'k:2']);
-    expect(keysIn(index, index.byKey())).toEqual(['k:3', 'k:2', 'k:4']);
+    expect(Array.from(index.byKey(), (document) => index.keyOf(document))).toEqual([
+      'k:3',
+      'k:2',
+      'k:4',
+    ]);
     expect(index.documentOf('k:1')).toBeNull();
     expect(index.document(index.documentOf('k:3')!).numbers(n!)).toEqual([3]);
   };
@@ -182,8 +187,7 @@ test('postings have the positions of words and stems, and can be sought in any o
     const stems = index.stem('dog');
     expect([stems.next(), stems.occurrences(), stems.next()]).toEqual([0, [inFirst], NO_DOCUMENT]);
     expect(index.document(0)).toMatchObject({ length: 5, frequencyMax: 4 });
-    const words = index.words('');
-    expect([1, 2, 3, 4].map(() => words.next())).toEqual(['bark', 'cat', 'dogs', null]);
+    expect([...index.words('')]).toEqual(['bark', 'cat', 'dogs']);
   });
 });
 

@@ -2,11 +2,13 @@
 
 import { countedBytes } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import type { IndexStatus } from '../definitions/search-space.ts';
 import { documentIn, HEAD_BYTES, KIND, textIn } from './cells.ts';
 import type { Overlay } from './overlay.ts';
 
-export function statusOf(state: StoreState, overlay: Overlay): IndexStatus {
+export type IndexStatus = ReturnType<typeof statusOf>;
+
+/** Only `documents` includes the request's own writes. Sizes are those that the quota counts. */
+export function statusOf(state: StoreState, overlay: Overlay) {
   const { tree, head, definition, builtShare } = overlay;
   const entries = tree.ranksOf(head + KIND.TAG, head + KIND.END);
   const documents = tree.ranksOf(head + KIND.DOCUMENT, head + KIND.TAG);
@@ -22,14 +24,19 @@ export function statusOf(state: StoreState, overlay: Overlay): IndexStatus {
       : null;
   return {
     documents: overlay.documentCount,
+    /** How far the build has come, from 0 to 1. */
     builtShare,
+    /** The build waits, because the quota is full. */
     isStalled: builtShare < 1 && isQuotaFull(state),
+    /** One more than the highest stored document. */
     documentLimit,
+    /** The entries of all words, stems, tags and numbers, and their bytes. */
     entries: entries.to - entries.from,
     entryBytes: tree.bytesOf(head + KIND.TAG, head + KIND.END),
     documentBytes: tree.bytesOf(head + KIND.DOCUMENT, head + KIND.TAG),
     keyBytes: tree.bytesOf(head + KIND.TOTALS, head + KIND.DOCUMENT),
     vectorBytes: tree.totalsOf(definition).vectorBytes,
+    /** The keys that cannot be indexed, and the first of them. */
     failures: failures.to - failures.from,
     failure,
   };

@@ -11,8 +11,7 @@ import { type Budget, WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import type { SearchCatalog } from '../definitions/catalog.ts';
-import type { Definition } from '../definitions/definition.ts';
-import { coversKey } from '../definitions/definition.ts';
+import { coversKey, type Definition } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
 import type { Analysis, Outcome } from './analysis.ts';
 import {

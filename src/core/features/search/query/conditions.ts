@@ -2,7 +2,7 @@
 
 import { refuse } from '../../../budget/refusal.ts';
 import { isBlank } from '../../../commands/inline.ts';
-import { LATITUDE_MAX, LONGITUDE_MAX } from '../../geo/public.ts';
+import { positionAt } from '../../geo/public.ts';
 import { isWordByte, unescaped } from '../text/words.ts';
 import { RESULTS_MAX, shown, unsupported } from './limits.ts';
 import { ANY_RUN } from './patterns.ts';
@@ -77,11 +77,9 @@ const UNIT_METERS = new Map([
 export function circleOf(numbers: readonly number[], unit: string): Circle {
   const [longitude, latitude, radius] = numbers as [number, number, number];
   const meters = UNIT_METERS.get(unit.toLowerCase()) ?? refuse('Invalid GeoFilter unit');
-  if (!(Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX)) {
-    refuse('Invalid GeoFilter lat/lon');
-  }
+  const center = positionAt(longitude, latitude) ?? refuse('Invalid GeoFilter lat/lon');
   if (!(radius >= 0)) refuse('Invalid GeoFilter radius');
-  return { longitude, latitude, radiusMeters: radius * meters };
+  return { center, radiusMeters: radius * meters };
 }
 
 function withinClause(scanner: Scanner, field: FieldName): Clause {

@@ -9,7 +9,8 @@
 
 import type { Job } from '../../../budget/job.ts';
 import type { Attribute } from '../definitions/definition.ts';
-import { type IndexReader, NO_DOCUMENT, type Postings } from '../definitions/reader.ts';
+import { NO_DOCUMENT, type Postings } from '../definitions/reader.ts';
+import type { IndexReader } from '../index/index-reader.ts';
 import { findNearest } from '../vectors/nearest.ts';
 import { indexedValues } from './fields.ts';
 import { DROPPED, Hits, rescored, scoresIn, sortedHits, sum, Union, united } from './hits.ts';

@@ -10,7 +10,7 @@ import {
   type JsonTree,
   PATH_BYTE_WORK,
   parsePath,
-  selectNodes,
+  select,
   treeOf,
 } from '../../json/public.ts';
 import { type Attribute, attributeNamed } from '../definitions/definition.ts';
@@ -137,9 +137,7 @@ export class DocumentFields {
     if (path.steps.length === 0) return { kind: 'text', text: spanOf(this.source.json()) };
     this.#tree ??= yield* treeOf(spanOf(this.source.json()), this.#search.meter);
     const tree = this.#tree;
-    const nodes = yield* selectNodes(tree, path);
-    if (typeof nodes === 'string') refuse(nodes);
-    const node = nodes[0];
+    const [node] = yield* select(tree, path.steps);
     if (node === undefined) return MISSING;
     const kind = tree.kind(node);
     if (kind === 'null') return NULL;

@@ -1,6 +1,7 @@
 /** Sets of documents with their scores, and the operations on whole sets. */
 
 import type { Job } from '../../../budget/job.ts';
+import { grownInt32 } from '../../../engine/grown.ts';
 import { NO_DOCUMENT } from '../definitions/reader.ts';
 import type { SearchMeter } from './meter.ts';
 
@@ -12,7 +13,8 @@ const NO_SCORES = new Float64Array(0);
 export class Hits {
   count = 0;
   documents: Int32Array;
-  #scores = NO_SCORES;
+  /** By row. Later rows have the score 0. */
+  scores = NO_SCORES;
 
   /** It grows beyond `room`, which only saves the copies. */
   constructor(room = 16) {
@@ -20,36 +22,28 @@ export class Hits {
   }
 
   add(document: number, score: number): void {
-    if (this.count === this.documents.length) {
-      const documents = new Int32Array(2 * this.count);
-      documents.set(this.documents);
-      this.documents = documents;
-    }
+    if (this.count === this.documents.length)
+      this.documents = grownInt32(this.documents, 2 * this.count);
     if (score !== 0) this.setScore(this.count, score);
     this.documents[this.count++] = document;
   }
 
   /** Its memory. */
   get bytes(): number {
-    return this.documents.byteLength + this.#scores.byteLength;
+    return this.documents.byteLength + this.scores.byteLength;
   }
 
   scoreAt(row: number): number {
-    return row < this.#scores.length ? this.#scores[row]! : 0;
+    return row < this.scores.length ? this.scores[row]! : 0;
   }
 
   setScore(row: number, score: number): void {
-    if (row >= this.#scores.length) {
+    if (row >= this.scores.length) {
       const scores = new Float64Array(this.documents.length);
-      scores.set(this.#scores);
-      this.#scores = scores;
+      scores.set(this.scores);
+      this.scores = scores;
     }
-    this.#scores[row] = score;
-  }
-
-  /** The scores by row, for loops that ask for many. Later rows have the score 0. */
-  get scores(): Float64Array {
-    return this.#scores;
+    this.scores[row] = score;
   }
 
   /** The first row from `from` on whose document is at least this one, or `count`. Near rows cost least. */

@@ -5,7 +5,7 @@ import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { findDefinition, noSuchIndex, openIndex } from '../definitions/open.ts';
-import type { IndexReader } from '../definitions/reader.ts';
+import type { IndexReader } from '../index/index-reader.ts';
 import { Evaluator } from './evaluator.ts';
 import { DROPPED, type Hits, rescored, scoresIn } from './hits.ts';
 import { NAME_BYTES_MAX, QUERY_BYTES_MAX } from './limits.ts';

@@ -7,7 +7,8 @@ import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import { Circle, Position, tilesOf } from '../../geo/public.ts';
 import { type Attribute, type AttributeType, attributeNamed } from '../definitions/definition.ts';
-import type { IndexReader, NumberRange, Postings, Terms } from '../definitions/reader.ts';
+import type { NumberRange, Postings } from '../definitions/reader.ts';
+import type { IndexReader } from '../index/index-reader.ts';
 import { foldCase } from '../text/folding.ts';
 import { soundOf } from '../text/sounds.ts';
 import { stemOf } from '../text/stemmer.ts';
@@ -273,14 +274,17 @@ export class Planner {
   }
 
   /** Calls `add` with each of the index's terms that a pattern or a fuzzy word stands for. */
-  *#expand(term: Term, termsFrom: (prefix: string) => Terms, add: (found: string) => void) {
+  *#expand(
+    term: Term,
+    termsFrom: (prefix: string) => Iterable<string>,
+    add: (found: string) => void,
+  ) {
     const meter = this.#meter;
     const { text } = term;
     const prefix = term.kind === 'pattern' ? literalStart(text) : '';
     const isPrefix = text === prefix + ANY_RUN;
     const characters = term.kind === 'fuzzy' ? charactersOf(text) : [];
-    const terms = termsFrom(prefix);
-    for (let found = terms.next(); found !== null; found = terms.next()) {
+    for (const found of termsFrom(prefix)) {
       // A fuzzy comparison ends a few characters after the end of the wanted word.
       const length = term.kind === 'fuzzy' ? Math.min(found.length, text.length) : found.length;
       if (
@@ -339,10 +343,7 @@ export class Planner {
   #places({ field, circle }: Clause & { kind: 'places' }): Plan {
     const attribute = this.#attribute(field, 'GEO');
     if (attribute === null) return NOTHING;
-    const center = new Position();
-    center.longitude = circle.longitude;
-    center.latitude = circle.latitude;
-    const area = new Circle(center, circle.radiusMeters);
+    const area = new Circle(circle.center, circle.radiusMeters);
     const ranges = tilesOf(area).map(({ from, to }) => ({
       min: from,
       max: to,

@@ -119,12 +119,12 @@ function* firstByKey(search: Search, hits: Hits | null, count: number): Job<Hits
     if (hits.scoreAt(row) !== hits.scoreAt(0)) return null;
     if (row % 1024 === 0 && meter.isDueAfter(128)) yield;
   }
-  const entries = index.byKey();
+  const documents = index.byKey();
   const found = new Hits();
   for (let left = count, allowed = walkLimit(hits); left > 0; allowed--) {
     if (allowed === 0) return null;
-    const document = entries.next();
-    if (document === NO_DOCUMENT) break;
+    const { done, value: document } = documents.next();
+    if (done === true) break;
     if ((hits?.rowOf(document) ?? 0) >= 0) {
       found.add(document, 0);
       if (document < FIRST_UNSTORED) left--;

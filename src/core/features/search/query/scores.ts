@@ -4,7 +4,8 @@
  */
 import { binaryLogarithm, exponential, naturalLogarithm } from '../../../../base/logarithm.ts';
 import type { Job } from '../../../budget/job.ts';
-import type { IndexReader, Length } from '../definitions/reader.ts';
+import type { Length } from '../definitions/reader.ts';
+import type { IndexReader } from '../index/index-reader.ts';
 import { type Combine, type Hits, rescored, sum } from './hits.ts';
 import type { SearchMeter } from './meter.ts';
 

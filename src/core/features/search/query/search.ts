@@ -8,6 +8,7 @@ import { spanOf, viewOf } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { commands, NO_KEY } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
+import { ROW_END, writeEnd, writeStart } from '../aggregate/frame.ts';
 import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
 import { DocumentFields, type Field, fieldNamed } from './fields.ts';
 import { shown } from './limits.ts';
@@ -62,20 +63,14 @@ class ResultWriter {
     const out = this.#out;
     const { withScores, withPayloads, withSortKeys, hasContent } = this.#request;
     const parts = 1 + [withScores, withPayloads, withSortKeys, hasContent].filter(Boolean).length;
-    if (out.isResp3) {
-      out.raw('%5\r\n+attributes\r\n*0\r\n+format\r\n+STRING\r\n+results\r\n');
-      out.array(results.length);
-    } else {
-      out.array(1 + parts * results.length);
-      out.integer(total);
-    }
+    writeStart(out, (out.isResp3 ? 1 : parts) * results.length, total);
     for (const result of results) {
       if (out.isResp3) out.map(parts + 1);
       yield* this.#result(result);
-      if (out.isResp3) out.raw('+values\r\n*0\r\n');
+      if (out.isResp3) out.raw(ROW_END);
       if (this.#search.meter.isDueAfter(LOOKUP_STEPS)) yield;
     }
-    if (out.isResp3) out.raw(`+total_results\r\n:${total}\r\n+warning\r\n*0\r\n`);
+    writeEnd(out, total);
   }
 
   /** Only RESP3 names the parts of a result. */

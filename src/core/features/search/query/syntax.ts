@@ -2,6 +2,8 @@
  * A query as the parser returns it. Parameters are already filled in, but fields are only names.
  * Strings have one character for each byte.
  */
+
+import type { Position } from '../../geo/public.ts';
 import type { NumberRange } from '../definitions/reader.ts';
 
 /** A field as the query names it. Errors report the offset. */
@@ -18,8 +20,7 @@ export type Term =
   | { readonly kind: 'fuzzy'; readonly text: string; readonly distanceMax: number };
 
 export interface Circle {
-  readonly longitude: number;
-  readonly latitude: number;
+  readonly center: Position;
   readonly radiusMeters: number;
 }
 

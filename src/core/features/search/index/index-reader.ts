@@ -1,26 +1,26 @@
-/** One index as a running command reads it: the tree with the command's overlay. */
+/**
+ * An index as a running command sees it: with the request's own writes, and without expired keys.
+ * It is the tree with the command's overlay, and keeps the rules of definitions/reader.ts.
+ */
 
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import type { Draft } from '../../../engine/transactions/draft.ts';
+import { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import type { Attribute, Definition } from '../definitions/definition.ts';
 import {
-  type Entries,
   FIRST_UNSTORED,
-  type IndexedDocument,
-  type IndexReader,
   type Length,
   type NumberEntries,
   type NumberRange,
   type Postings,
   type Source,
-  type Terms,
   type Vectors,
 } from '../definitions/reader.ts';
 import {
   AFTER_DOCUMENTS,
+  type DocumentCell,
   documentIn,
   KIND,
   missingTerm,
@@ -31,19 +31,23 @@ import {
 import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
 import type { Lengths } from './lengths.ts';
-import { CellList, DocumentsByKey, TermList } from './lists.ts';
+import { CellList, documentsByKey, termsFrom } from './lists.ts';
 import type { Overlay } from './overlay.ts';
 import type { SearchIndexes } from './search-indexes.ts';
 
 /** The work of making a draft with its buffer. */
 const DRAFT_WORK = 32 * WORK.KEY;
 
-export class DraftIndex implements IndexReader {
+export class IndexReader {
   readonly definition: Definition;
+  /** These two are always exact: the number of documents, and the sum of their lengths. */
   readonly documentCount: number;
   readonly totalLength: number;
+  /** The stored documents that the reader leaves out. Their keys have changed or expired. */
   readonly hidden: ReadonlySet<number>;
+  /** The vectors of the documents from FIRST_UNSTORED on, in their order. */
   readonly unstoredVectors: readonly Vectors[];
+  /** True if nothing is hidden, which is the usual case. */
   readonly areSizesExact: boolean;
   readonly #search: SearchIndexes;
   readonly #state: StoreState;
@@ -74,30 +78,37 @@ export class DraftIndex implements IndexReader {
     return this.#postings(KIND.DOCUMENT);
   }
 
-  byKey(): Entries {
-    return new DocumentsByKey(this.#state, this.#overlay);
+  /** All documents: first those from FIRST_UNSTORED on, then the others in the order of their keys. */
+  byKey(): Generator<number, void> {
+    return documentsByKey(this.#state, this.#overlay);
   }
 
+  /** The tag must be normalized. With INDEXEMPTY it may be empty. */
   tag(attribute: Attribute, tag: string): Postings {
     return this.#postings(textTerm(tagsStart(attribute), tag));
   }
 
+  /** The documents that have the folded word in any TEXT attribute. The empty word is for INDEXEMPTY. */
   word(word: string): Postings {
     return this.#postings(textTerm(KIND.WORD, word));
   }
 
+  /** The documents with a word whose `indexedStemOf` this is, in attributes without NOSTEM. */
   stem(stem: string): Postings {
     return this.#postings(textTerm(KIND.STEM, stem));
   }
 
+  /** The documents with a word whose `soundOf` this is, in attributes with PHONETIC. */
   sound(sound: string): Postings {
     return this.#postings(textTerm(KIND.SOUND, sound));
   }
 
+  /** Only an attribute with INDEXMISSING has such documents. */
   missing(attribute: Attribute): Postings {
     return this.#postings(missingTerm(attribute));
   }
 
+  /** For NUMERIC, and for the scores of GEO. */
   numbers(attribute: Attribute, range: NumberRange, isDescending = false): NumberEntries {
     const { head } = this.#overlay;
     const { min, max, excludesMin, excludesMax } = range;
@@ -107,12 +118,13 @@ export class DraftIndex implements IndexReader {
     return new CellList(this.#state, this.#overlay, keys, isDescending);
   }
 
-  words(prefix: string): Terms {
-    return new TermList(this.#overlay, KIND.WORD, prefix);
+  /** The words of all TEXT attributes that start with the prefix. */
+  words(prefix: string): Iterable<string> {
+    return termsFrom(this.#overlay, KIND.WORD, prefix);
   }
 
-  tags(attribute: Attribute, prefix: string): Terms {
-    return new TermList(this.#overlay, tagsStart(attribute), prefix);
+  tags(attribute: Attribute, prefix: string): Iterable<string> {
+    return termsFrom(this.#overlay, tagsStart(attribute), prefix);
   }
 
   keyOf(document: number): string {
@@ -121,13 +133,15 @@ export class DraftIndex implements IndexReader {
     return key;
   }
 
-  document(document: number): IndexedDocument {
+  /** It costs one search of the tree, or less soon after a lower document. */
+  document(document: number): DocumentCell {
     this.#documents ??= this.all();
     const found = this.#documents.seek(document);
     assert(found === document, 'internal', 'an index lists a document that it lacks');
     return this.#documents.content();
   }
 
+  /** The same as that field of `document`, at almost no cost. */
   lengthOf(document: number, kind: Length): number {
     if (document >= FIRST_UNSTORED) return this.document(document)[kind];
     this.#lengths ??= this.#search.lengthsOf(this.definition);
@@ -135,6 +149,7 @@ export class DraftIndex implements IndexReader {
     return this.#lengths.of(document, kind, this.#lengthsTree);
   }
 
+  /** Null: the key is no document of this index. */
   documentOf(key: string): number | null {
     const { head, tree, documents } = this.#overlay;
     const added = documents.get(key);
@@ -143,14 +158,16 @@ export class DraftIndex implements IndexReader {
     return stored === null ? null : documentIn(stored);
   }
 
+  /** The key joins the request's draft, and counts towards its limit on work. */
   source(document: number): Source {
     const key = findKey(this.#draft, this.keyOf(document));
     this.#draft.countLookup(key);
     return this.#sourceOf(this.#draft, key);
   }
 
-  /** The request has not changed the key of a stored document, so another draft can read it. */
+  /** The same content, for any number of documents. It is valid until the next call, and is no use of the key. */
   peek(document: number): Source {
+    // The request has not changed the key of a stored document, so another draft can read it.
     const draft = document < FIRST_UNSTORED ? this.#emptyDraft() : this.#draft;
     return this.#sourceOf(draft, findKey(draft, this.keyOf(document)));
   }
@@ -158,7 +175,7 @@ export class DraftIndex implements IndexReader {
   #emptyDraft(): Draft {
     if (this.#peeking === null) this.#overlay.spend(DRAFT_WORK);
     else this.#peeking.endLookup();
-    this.#peeking ??= this.#draft.newSibling();
+    this.#peeking ??= new Draft(this.#state.budget);
     this.#peeking.begin(this.#state);
     return this.#peeking;
   }

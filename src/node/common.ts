@@ -16,10 +16,11 @@
 import type { Failure } from '../base/errors.ts';
 import type { ClusterId, GroupId, Millis } from '../base/units.ts';
 import type { StoreEvent, StoreState } from '../core/engine/state.ts';
+import { allMembers } from '../core/members.ts';
 import type { Refusal } from '../core/raft/out.ts';
-import type { RaftState } from '../core/raft/state.ts';
+import { currentConfiguration, type RaftState } from '../core/raft/state.ts';
 import type { Ring } from '../core/router/ring.ts';
-import type { Member } from '../core/types.ts';
+import { CATALOG_GROUP, type Member } from '../core/types.ts';
 import { type Lifecycle, type LifecycleEvent, type Phase, phaseOf } from './charts/lifecycle.ts';
 import type { Connections } from './clients/connection-table.ts';
 import type { PlacementState } from './cluster/placement.ts';
@@ -29,23 +30,34 @@ import type { NodePorts, StepObserver } from './contract.ts';
 import type { Group } from './group.ts';
 import type { Route } from './route.ts';
 
-export interface Counters {
-  gets: number;
-  puts: number;
+export class Counters {
+  gets = 0;
+  puts = 0;
   /** Reads that a lease has confirmed, and linearizable reads that this node ran as a follower. */
-  leaseReads: number;
-  followerReads: number;
-  proposals: number;
-  badFrames: number;
-  foreignFrames: number;
+  leaseReads = 0;
+  followerReads = 0;
+  proposals = 0;
+  badFrames = 0;
+  foreignFrames = 0;
   /** Requests refused with OVERLOADED. */
-  overloaded: number;
+  overloaded = 0;
   /** Failed proposals by reason. */
-  readonly proposalsFailed: Record<ProposalFailure, number>;
+  readonly proposalsFailed: Record<ProposalFailure, number> = {
+    'not-leader': 0,
+    transferring: 0,
+    overloaded: 0,
+    'not-formed': 0,
+    'no-such-member': 0,
+    'change-pending': 0,
+    'not-empty': 0,
+    'no-room': 0,
+    'disk-full': 0,
+    lost: 0,
+  };
   /** Hash chains that differed from the majority's, or from each other. */
-  stateHashMismatches: number;
+  stateHashMismatches = 0;
   /** Times that this node's store, or a follower's, turned out to be an older copy. */
-  storesSetBack: number;
+  storesSetBack = 0;
 }
 
 /** no-room: the log is full. disk-full: the disk is. lost: another leader overwrote the entry. */
@@ -138,6 +150,16 @@ export function requestHousekeeping(node: CommonView): void {
 export function findGroup(node: CommonView, id: GroupId): Group | null {
   return node.routes[id]?.replica ?? null;
 }
+
+/** The members of the catalog's group, which has every node. Empty without a replica of it. */
+export function catalogMembers(node: CommonView): readonly Member[] {
+  const catalog = findGroup(node, CATALOG_GROUP);
+  return catalog === null ? [] : allMembers(currentConfiguration(catalog.raft));
+}
+
+/** The same without this node. */
+export const otherMembers = (node: CommonView): Member[] =>
+  catalogMembers(node).filter(({ id }) => id !== node.config.id);
 
 /** Wakes the group if it sleeps. Call it before the group gets work. */
 export function wake({ awake, sleepers }: CommonView, group: Group): void {

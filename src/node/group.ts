@@ -5,7 +5,14 @@
  *                     ↘ reads requested (by id) → safe (by index) → answered
  */
 
-import type { GroupId, LogIndex, Millis, Term } from '../base/units.ts';
+import {
+  type GroupId,
+  type LogIndex,
+  type Millis,
+  millis,
+  type Term,
+  ZERO_INDEX,
+} from '../base/units.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import type { RaftOut, SafeRead } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';
@@ -140,42 +147,43 @@ interface TurnBatch {
 }
 
 /** Proposed entries whose requesters wait for them. */
-interface Proposals {
+export class Proposals {
   /** Ordered by index, unless `isUnordered`. */
-  waiting: WaitingEntry[];
+  waiting: WaitingEntry[] = [];
   /** `waiting` spans several terms, so indexes may repeat or go down. */
-  isUnordered: boolean;
+  isUnordered = false;
   /** The newest entry whose writes timed out (timeouts.ts). */
-  lastTimedOut: { readonly index: LogIndex; readonly term: Term } | null;
+  lastTimedOut: { readonly index: LogIndex; readonly term: Term } | null = null;
   /** When an entry was last committed quickly, and until when the batch may stay open (gathering.ts). */
-  quickAt: number;
-  gatherUntil: number;
+  quickAt = Number.NEGATIVE_INFINITY;
+  gatherUntil = 0;
 }
 
 /** Linearizable reads that wait for a read index, or for it to be applied. */
-interface ReadRounds {
-  nextId: number;
+export class ReadRounds {
+  nextId = 1;
   /** Waiting for Raft's confirmation, oldest first. */
-  requested: WaitingRead[];
+  requested: WaitingRead[] = [];
   /** The barrier's questions: those of this turn, and those that wait for Raft. */
-  readonly questions: IndexQuestion[];
-  readonly asked: IndexRound[];
+  readonly questions: IndexQuestion[] = [];
+  readonly asked: IndexRound[] = [];
   /** The rounds that Raft confirmed in this turn. */
-  confirmed: SafeRead[];
+  confirmed: SafeRead[] = [];
   /** The ids of the rounds that Raft refused in this turn. */
-  refused: number[];
+  refused: number[] = [];
   /** Confirmed and waiting for their index to be applied, ordered by index. */
-  safe: SafeReads[];
+  safe: SafeReads[] = [];
   /** Waiting for log time to pass a deadline, oldest first, and their senders (expiring-reads.ts). */
-  expiring: SafeReads[];
-  readonly delayed: Set<Requester | 'peer'>;
+  expiring: SafeReads[] = [];
+  readonly delayed = new Set<Requester | 'peer'>();
   /** Where in the log they were last evaluated, and those whose turn it is again. */
-  triedAt: number;
-  retry: Retry | null;
+  triedAt = 0;
+  retry: Retry | null = null;
   /** Stale reads. They run after the entries that were waiting for the store when they arrived. */
-  readonly stale: { readonly index: LogIndex; readonly since: Millis; readonly reads: ReadRows }[];
+  readonly stale: { readonly index: LogIndex; readonly since: Millis; readonly reads: ReadRows }[] =
+    [];
   /** The commit index when reads last timed out behind an entry (blocked-reads.ts). */
-  blockedAt: LogIndex | null;
+  blockedAt: LogIndex | null = null;
 }
 
 /** What waits for the WAL to make records durable. */
@@ -205,38 +213,38 @@ interface Pace {
 }
 
 /** When to take the next local snapshot, and the progress of the running one. */
-interface Saving {
-  isWanted: boolean;
+export class Saving {
+  isWanted = false;
   /** A backup waits for a snapshot at this index or later. */
-  backupIndex: number;
+  backupIndex = 0;
   /** The leader has cued the snapshot after the one at this index (stagger.ts). -1: it has not. */
-  cuedAfter: number;
+  cuedAfter = -1;
   /** A leader's term, next heartbeat and `dueShare` when it last looked for followers to cue. */
-  readonly cues: { term: number; heartbeat: number; share: number };
+  readonly cues = { term: 0, heartbeat: 0, share: 0 };
   /** The newest file is unreadable, so take another even if nothing has changed. */
-  isDamaged: boolean;
+  isDamaged = false;
   /** The last attempt failed on a full disk, and there is no newer snapshot yet. */
-  isOutOfSpace: boolean;
+  isOutOfSpace = false;
   /** The earliest retry after a failed save. */
-  retryAt: Millis;
+  retryAt = millis(0);
   /** Bytes of the entries applied since the last snapshot. */
-  newBytes: number;
+  newBytes = 0;
   /** The part of `newBytes` that the running save covers. */
-  coveredBytes: number;
+  coveredBytes = 0;
   /** The entries' work since the last save began, less what their bytes pay for (storage/replay-work.ts). */
-  unpaidWork: number;
+  unpaidWork = 0;
   /** The WAL's written bytes when the last save began. */
-  logBytesAtStart: number;
+  logBytesAtStart = 0;
   /** Belongs to the running or last save. */
-  pace: Pace | null;
+  pace: Pace | null = null;
   /** Multiplies the slice size after abandoned attempts. */
-  sliceFactor: number;
+  sliceFactor = 1;
   /** Belongs to the running or last save. Null once that save is confirmed. */
-  confirmation: Confirmation | null;
+  confirmation: Confirmation | null = null;
   /** The newest durable mark not yet passed to the snapshots machine. 0: none. */
-  releasable: LogIndex;
+  releasable = ZERO_INDEX;
   /** Entries after that snapshot that no other could free for a while (storage/shares.ts). */
-  pinned: { readonly bytes: number; readonly snapshotIndex: LogIndex } | null;
+  pinned: { readonly bytes: number; readonly snapshotIndex: LogIndex } | null = null;
 }
 
 /** A leader's snapshot that is durable here. snapshots/install.ts describes the stages. */
@@ -257,16 +265,16 @@ interface Install {
 }
 
 /** What a leader tracks to change members, and to replace lost or damaged stores. */
-interface Membership {
-  discardRequests: PendingDiscard[];
+export class Membership {
+  discardRequests: PendingDiscard[] = [];
   /** The last log index of a while ago. A learner that has it has caught up. */
-  caughtUp: { readonly index: LogIndex; readonly at: Millis };
+  caughtUp = { index: ZERO_INDEX, at: millis(0) };
   /** The entry of its own last change of a record or of settings (proposals/own-entries.ts). */
-  ownEntry: { readonly term: Term; readonly index: LogIndex } | null;
+  ownEntry: { readonly term: Term; readonly index: LogIndex } | null = null;
   /** A leader that is to lose its vote starts no transfer before then. */
-  handOverAt: Millis;
+  handOverAt = millis(0);
   /** Whether the leader of `term` may copy settings, or from when its catalog must be current. */
-  copying: { readonly term: Term; readonly from: Millis; isSafe: boolean } | null;
+  copying: { readonly term: Term; readonly from: Millis; isSafe: boolean } | null = null;
 }
 
 /** A transfer of leadership that waits for the accepted requests (leadership/transfer.ts). */

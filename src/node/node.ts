@@ -21,27 +21,27 @@ import { serverStatus } from './admin/server-status.ts';
 import { Cache } from './cache/state.ts';
 import { newLifecycle } from './charts/lifecycle.ts';
 import { Connections } from './clients/connection-table.ts';
-import { newPlacementState } from './cluster/placement.ts';
+import { PlacementState } from './cluster/placement.ts';
 import { Roster } from './cluster/roster.ts';
-import type { Counters } from './common.ts';
+import { Counters } from './common.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import { DirectReads } from './direct/state.ts';
 import { countDirectReads } from './direct/step.ts';
 import { waitMsOf } from './direct/tickets.ts';
-import { newDirectory } from './directory/state.ts';
+import { DirectoryState } from './directory/state.ts';
 import { directoryServer } from './directory/step.ts';
 import { EntryTraffic } from './entries/state.ts';
 import { TokenKeys } from './etcd/token-keys.ts';
 import { Feeds } from './feeds/state.ts';
 import { nodeDeadline } from './housekeeping.ts';
-import { newDiskProgress } from './leadership/stalled-disk.ts';
+import { DiskProgress } from './leadership/stalled-disk.ts';
 import { listMembers, prepareMemberChange } from './membership/changes.ts';
-import { newMemberWatch } from './membership/state.ts';
-import { newTimings } from './metrics/stages.ts';
-import { newThrottle } from './proposals/throttle.ts';
+import { MemberWatch } from './membership/state.ts';
+import { Timings } from './metrics/stages.ts';
+import { Throttle } from './proposals/throttle.ts';
 import { pubSubServer } from './pubsub/server.ts';
-import { newPubSub } from './pubsub/state.ts';
+import { PubSubState } from './pubsub/state.ts';
 import { Redelivery } from './redelivery/state.ts';
 import { newSetBackWatch } from './repair/set-back.ts';
 import { USERS_LAG_MS } from './replicas/timeouts.ts';
@@ -57,15 +57,15 @@ import { ScriptCosts } from './requests/script-costs.ts';
 import { ServedStreams } from './requests/served-streams.ts';
 import { Summary } from './requests/summary.ts';
 import { PostponedReads } from './routing/postponed-reads.ts';
-import { newUserWatch } from './routing/users.ts';
+import { UserWatch } from './routing/users.ts';
 import { ScriptEffects } from './script-effects/state.ts';
 import { beginEffects } from './script-effects/step.ts';
 import { Crossings } from './spreading/crossings.ts';
 import { Planner } from './spreading/planner.ts';
 import type { NodeState } from './state.ts';
-import { newDiskSpace } from './storage/disk-space.ts';
+import { DiskSpace } from './storage/disk-space.ts';
 import { startIdentity } from './storage/identity.ts';
-import { newLogCredit } from './storage/log-credit.ts';
+import { LogCredit } from './storage/log-credit.ts';
 import { turn } from './turn.ts';
 import { Waiters } from './waiters/state.ts';
 import { watchingServer } from './watch/server.ts';
@@ -86,7 +86,7 @@ export class Node implements NodeDriver {
     const summary = new Summary();
     const roster = new Roster(config);
     const nonce = 1 + Math.floor(ports.entropy.word() / 2);
-    const pubsub = newPubSub(config);
+    const pubsub = new PubSubState(config);
     const waiters = new Waiters();
     const feeds = new Feeds(config, pubsub, waiters);
     const port = ports.reader ?? null;
@@ -164,13 +164,13 @@ export class Node implements NodeDriver {
       readerGuard: direct,
       cache: new Cache(),
       usersLagMsMax: USERS_LAG_MS,
-      userWatch: newUserWatch(),
+      userWatch: new UserWatch(),
       postponedReads: new PostponedReads(),
       roster,
-      memberWatch: newMemberWatch(),
+      memberWatch: new MemberWatch(),
       pubsub,
       usesPubSub: false,
-      directory: newDirectory(),
+      directory: new DirectoryState(),
       redelivery: new Redelivery(),
       waiters,
       usesWaiters: false,
@@ -197,7 +197,7 @@ export class Node implements NodeDriver {
       awake: [],
       sleepers: { wakeAt: Number.POSITIVE_INFINITY, contentBytes: 0, entries: 0 },
       routes: [],
-      placement: newPlacementState(),
+      placement: new PlacementState(),
       ring: null,
       storeOut: newStoreOut(PLAIN_HEADROOM, config.turnValueBytesMax),
       storeBudget: new Budget(config.turnWorkMax),
@@ -218,17 +218,17 @@ export class Node implements NodeDriver {
       peakBytes: 0,
       nextMembershipUpdate: 0 as Millis,
       nextReclaim: 0 as Millis,
-      logCredit: newLogCredit(),
-      throttle: newThrottle(),
+      logCredit: new LogCredit(),
+      throttle: new Throttle(),
       leaderContactAt: null,
-      diskProgress: newDiskProgress(),
-      space: newDiskSpace(),
-      counters: newCounters(),
+      diskProgress: new DiskProgress(),
+      space: new DiskSpace(),
+      counters: new Counters(),
       isHousekeeping: true,
       housekeepingAt: 0,
       hasGrown: false,
       timersAt: 0,
-      timings: newTimings([...roster.links.keys()], stopwatch),
+      timings: new Timings([...roster.links.keys()], stopwatch),
     };
     this.state = state;
     const { logins } = state.connections;
@@ -267,33 +267,6 @@ export class Node implements NodeDriver {
     const mustRoute = hasWork && phase !== 'failed' && phase !== 'stopped';
     return mustRoute ? now : nodeDeadline(this.state);
   }
-}
-
-function newCounters(): Counters {
-  return {
-    gets: 0,
-    puts: 0,
-    leaseReads: 0,
-    followerReads: 0,
-    proposals: 0,
-    badFrames: 0,
-    foreignFrames: 0,
-    stateHashMismatches: 0,
-    storesSetBack: 0,
-    overloaded: 0,
-    proposalsFailed: {
-      'not-leader': 0,
-      transferring: 0,
-      overloaded: 0,
-      'not-formed': 0,
-      'no-such-member': 0,
-      'change-pending': 0,
-      'not-empty': 0,
-      'no-room': 0,
-      'disk-full': 0,
-      lost: 0,
-    },
-  };
 }
 
 function wireMetrics(node: NodeState): WireMetrics {

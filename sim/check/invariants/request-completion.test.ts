@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import { newDirectory } from '../../../src/node/directory/state.ts';
+import { DirectoryState } from '../../../src/node/directory/state.ts';
 import { DOUBT_TIMEOUTS } from '../../../src/node/forwarding/in-doubt.ts';
 import type { Requester } from '../../../src/node/requester.ts';
 import { Rows } from '../../../src/node/requests/batch.ts';
@@ -34,7 +34,7 @@ describe('open requests', () => {
       redelivery: { settlements: new Map() },
       pausedJob: null,
       postponedReads: { queue: [] },
-      directory: newDirectory(),
+      directory: new DirectoryState(),
       heldPublishes: { byConnection: new Map() },
       routes: [{ replica: group, routing: { parked, stream: null } }],
     } as unknown as NodeState;

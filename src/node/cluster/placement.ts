@@ -40,43 +40,27 @@ export interface Vacancy {
   files: SnapshotsState | null;
 }
 
-export interface PlacementState {
+export class PlacementState {
   /** As applied here, with homes for every group. Null: there is one group, or none has formed. */
-  record: Placement | null;
+  record: Placement | null = null;
   /** The ring, if a leader has announced it before this node knew it. */
-  ring: Ring | null;
+  ring: Ring | null = null;
   /** When this process first had a record. */
-  recordSince: Millis;
+  recordSince = millis(0);
   /** The store whose catalog was read, and its count of changes then. */
-  store: StoreState | null;
-  changes: number;
+  store: StoreState | null = null;
+  changes = 0;
   /** The last presence of each node, this one included. */
-  readonly nodes: Map<NodeId, Neighbour>;
+  readonly nodes = new Map<NodeId, Neighbour>();
   /** Since when SWIM has called a node dead, as far as this process has seen. Never this node. */
-  readonly deadSince: Map<NodeId, Millis>;
+  readonly deadSince = new Map<NodeId, Millis>();
   /** A group has a replica or a vacancy, never both. The catalog has no vacancy. */
-  readonly vacancies: Map<GroupId, Vacancy>;
+  readonly vacancies = new Map<GroupId, Vacancy>();
   /** When this node's catalog was last known to be current. */
-  currentAt: Millis;
+  currentAt = millis(0);
   /** When the catalog's leader last saw that the move can go on. */
-  viableAt: Millis;
-  nextUpdate: Millis;
-  nextTelling: Millis;
-  nextBalance: Millis;
+  viableAt = millis(0);
+  nextUpdate = millis(0);
+  nextTelling = millis(0);
+  nextBalance = millis(0);
 }
-
-export const newPlacementState = (): PlacementState => ({
-  record: null,
-  ring: null,
-  recordSince: millis(0),
-  store: null,
-  changes: 0,
-  nodes: new Map(),
-  deadSince: new Map(),
-  vacancies: new Map(),
-  currentAt: millis(0),
-  viableAt: millis(0),
-  nextUpdate: millis(0),
-  nextTelling: millis(0),
-  nextBalance: millis(0),
-});

@@ -4,9 +4,11 @@
  *
  * A node repeats its card, so none is acknowledged. A node with nothing to tell sends none.
  */
+
 import type { NodeId } from '../../base/units.ts';
+import { otherMembers } from '../common.ts';
 import { knownLevel } from '../replication/feature-level.ts';
-import { DIRECTORY_TYPE, otherMembers, send } from './messages.ts';
+import { DIRECTORY_TYPE, send } from './messages.ts';
 import type { DirectoryState } from './state.ts';
 import type { DirectoryView } from './view.ts';
 

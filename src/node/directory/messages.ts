@@ -1,11 +1,8 @@
 /** The messages of the DIRECTORY channel. See docs/internals/protocol/peers.md#the-directory. */
 import { align8, getU32, putU32 } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { allMembers } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
-import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
+import type { Member } from '../../core/types.ts';
 import type { DirectoryView } from './view.ts';
 
 export const DIRECTORY_TYPE = { CARD: 1, LIST: 2, KILL: 3, ANSWER: 4, FAILOVER: 5 } as const;
@@ -33,11 +30,4 @@ export function readMessage(type: number, body: Uint8Array): Message | null {
   const end = HEAD_BYTES + getU32(body, 4);
   if (end > body.length) return null;
   return { type, number: getU32(body, 0), text: latin1(body.subarray(HEAD_BYTES, end)) };
-}
-
-/** Group 0 is on every node. */
-export function otherMembers(node: DirectoryView): Member[] {
-  const group = findGroup(node, CATALOG_GROUP);
-  const members = group === null ? [] : allMembers(currentConfiguration(group.raft));
-  return members.filter(({ id }) => id !== node.config.id);
 }

@@ -6,6 +6,7 @@
  * 2. A request never joins a poll that was sent before it arrived, whose answers may be too old.
  * 3. A node whose link is down is not awaited. Any other is for two election timeouts.
  */
+
 import { clientLines } from '../../core/protocol/resp/commands/clients.ts';
 import {
   ALL_NODES,
@@ -17,8 +18,9 @@ import {
 } from '../../core/protocol/resp/directory.ts';
 import type { Member } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import { otherMembers } from '../common.ts';
 import { requestFailover } from './failover.ts';
-import { DIRECTORY_TYPE, type Message, otherMembers, send } from './messages.ts';
+import { DIRECTORY_TYPE, type Message, send } from './messages.ts';
 import type { Poll } from './state.ts';
 import type { DirectoryView } from './view.ts';
 

@@ -26,33 +26,20 @@ export interface Poll {
   sent: { readonly number: number; readonly until: number } | null;
 }
 
-export interface DirectoryState {
+export class DirectoryState {
   /** What peers advertise, and when they last said so. */
-  readonly addresses: Map<NodeId, { readonly address: string; at: number }>;
+  readonly addresses = new Map<NodeId, { readonly address: string; at: number }>();
   /** Names of Sentinel's services, the oldest first: those asked for here, and on any node. */
-  readonly ownServices: Set<string>;
-  readonly services: Set<string>;
-  nextCardAt: number;
+  readonly ownServices = new Set<string>();
+  readonly services = new Set<string>();
+  nextCardAt = 0;
   /** The last leader that this node has known. */
-  announced: Place | null;
-  wasCutOff: boolean;
+  announced: Place | null = null;
+  wasCutOff = true;
   /** SENTINEL FAILOVER has asked this leader to hand over, which the next sweep starts. */
-  isFailoverWanted: boolean;
-  polls: Poll[];
-  pollsSent: number;
+  isFailoverWanted = false;
+  polls: Poll[] = [];
+  pollsSent = 0;
   /** The requests that have their answers, and wait for a turn with room for the reply. */
-  readonly answered: { readonly held: Held; readonly answers: Answers }[];
+  readonly answered: { readonly held: Held; readonly answers: Answers }[] = [];
 }
-
-export const newDirectory = (): DirectoryState => ({
-  addresses: new Map(),
-  ownServices: new Set(),
-  services: new Set(),
-  nextCardAt: 0,
-  announced: null,
-  wasCutOff: true,
-  isFailoverWanted: false,
-  polls: [],
-  pollsSent: 0,
-  answered: [],
-});

@@ -6,12 +6,11 @@
  * 2. A node that meets an unknown key asks the members for all that they know. The call waits for
  *    that, so a restart of some nodes ends no token.
  */
+
 import { getU64, isSafeU64, putHex, putU32, putU64, toHex } from '../../base/bytes.ts';
-import { allMembers } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import { groupOf } from './state.ts';
+import { otherMembers } from '../common.ts';
 import type { EtcdView } from './view.ts';
 
 export const TOKEN_LIFETIME_MS = 12 * 3_600_000;
@@ -49,7 +48,7 @@ export class TokenKeys {
     for (let at = 0; at < ENDS_AT; at += 4) putU32(bytes, at, node.ports.entropy.word());
     putU64(bytes, ENDS_AT, wall + 2 * TOKEN_LIFETIME_MS);
     this.#own = this.#keep(bytes, 0);
-    for (const member of othersOf(node)) send(node, member, TYPE.KEYS, [bytes]);
+    for (const member of otherMembers(node)) send(node, member, TYPE.KEYS, [bytes]);
     return this.#own;
   }
 
@@ -65,7 +64,7 @@ export class TokenKeys {
     if (now - (unknown.get(id) ?? now) > GIVEN_UP_MS) unknown.delete(id);
     if (!unknown.has(id)) unknown.set(id, now);
     if (unknown.size > UNKNOWN_MAX) unknown.delete(unknown.keys().next().value!);
-    const others = othersOf(node);
+    const others = otherMembers(node);
     if (others.length === 0 || now - unknown.get(id)! >= WAIT_MS) return null;
     if (now - this.#askedAt >= ASK_EVERY_MS) {
       this.#askedAt = now;
@@ -110,9 +109,6 @@ function encodeKey({ id, secret, endsAt }: TokenKey): Uint8Array {
   putU64(bytes, ENDS_AT, endsAt);
   return bytes;
 }
-
-const othersOf = (node: EtcdView): Member[] =>
-  allMembers(currentConfiguration(groupOf(node).raft)).filter(({ id }) => id !== node.config.id);
 
 function send(node: EtcdView, to: Member, type: number, parts: readonly Uint8Array[]): void {
   node.peers!.send(to, { channel: CHANNEL.TOKEN_KEYS, type, group: CATALOG_GROUP }, parts);

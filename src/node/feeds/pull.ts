@@ -9,11 +9,11 @@
 
 import { concatBytes } from '../../base/bytes.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
-import { allMembers, isJoint, sameMember } from '../../core/members.ts';
+import { isJoint, sameMember } from '../../core/members.ts';
 import { CHANNEL, type MessageHead } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
+import { findGroup, otherMembers } from '../common.ts';
 import { isLeading } from '../group.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { deliver, noteKinds } from './deliver.ts';
@@ -125,14 +125,11 @@ export function askToRecord(node: FeedsView): void {
     feed.toldKinds = kinds;
     if (kinds !== 0) fields.push(route.id, kinds);
   }
-  const catalog = findGroup(node, CATALOG_GROUP);
-  if (!isDue || fields.length === 0 || catalog === null) return;
+  if (!isDue || fields.length === 0 || findGroup(node, CATALOG_GROUP) === null) return;
   feeds.toldAt = now;
   const body = encodeFields(fields);
-  for (const member of allMembers(currentConfiguration(catalog.raft))) {
-    if (member.id !== config.id)
-      send(node, member, { type: FEED_TYPE.WANT, group: CATALOG_GROUP }, [body]);
-  }
+  for (const member of otherMembers(node))
+    send(node, member, { type: FEED_TYPE.WANT, group: CATALOG_GROUP }, [body]);
 }
 
 function isMoving({ replica }: Route): boolean {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { millis } from '../../base/units.ts';
 import type { NodeState } from '../state.ts';
-import { newDiskProgress, transferIfDiskStalled } from './stalled-disk.ts';
+import { DiskProgress, transferIfDiskStalled } from './stalled-disk.ts';
 
 const ELECTION_TIMEOUT_MS = 300;
 
@@ -11,7 +11,7 @@ function isStalledAfter(
   pendingTicket: (turn: number) => number,
   turnMs = 100,
 ): boolean {
-  const diskProgress = newDiskProgress();
+  const diskProgress = new DiskProgress();
   for (let turn = 1; turn <= turns; turn++) {
     const unsynced = { tickets: [{ node: pendingTicket(turn) }] };
     const groups = [{ unsynced, raft: { config: {}, leading: null } }];

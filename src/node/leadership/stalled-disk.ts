@@ -10,7 +10,7 @@
  * 3. A transfer that fails within one election timeout is retried after two.
  */
 
-import { type Millis, millis } from '../../base/units.ts';
+import { millis } from '../../base/units.ts';
 import { LOG_START, type Position } from '../../core/wal/flush.ts';
 import { requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
@@ -21,23 +21,15 @@ import type { LeadershipView } from './view.ts';
 const STALLED_TIMEOUTS = 2;
 
 /** The oldest pending WAL write, and since when it has been waiting. */
-export interface DiskProgress {
+export class DiskProgress {
   /** The ticket of the oldest write that is not durable; 0: none. */
-  pendingTicket: number;
+  pendingTicket = 0;
   /** The end of the last finished flush. Each flush has its own object. */
-  doneEnd: Position;
-  since: Millis;
-  checkedAt: Millis;
-  isStalled: boolean;
+  doneEnd: Position = LOG_START;
+  since = millis(0);
+  checkedAt = millis(0);
+  isStalled = false;
 }
-
-export const newDiskProgress = (): DiskProgress => ({
-  pendingTicket: 0,
-  doneEnd: LOG_START,
-  since: millis(0),
-  checkedAt: millis(0),
-  isStalled: false,
-});
 
 function oldestPendingTicket(groups: readonly Group[]): number {
   let oldest = 0;

@@ -14,12 +14,11 @@ import { mayChangeUsers, newBootFilter } from '../../core/apply/boot-entries.ts'
 import { isControlEntry } from '../../core/entry.ts';
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
-import { allMembers, includesMember } from '../../core/members.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
+import { includesMember } from '../../core/members.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
-import { advance, findGroup } from '../common.ts';
+import { advance, catalogMembers, findGroup } from '../common.ts';
 import { EntryTraffic } from '../entries/state.ts';
 import { hasNoHistory } from '../membership/bootstrap.ts';
 import { noteEmptyStart } from '../membership/callers.ts';
@@ -174,7 +173,5 @@ function lacksCatalog(node: LifecycleView): boolean {
   return node.roster.standing !== 'removed' && !isInCatalogGroup(node);
 }
 
-function isInCatalogGroup(node: LifecycleView): boolean {
-  const raft = findGroup(node, CATALOG_GROUP)?.raft;
-  return raft !== undefined && includesMember(allMembers(currentConfiguration(raft)), node.self!);
-}
+const isInCatalogGroup = (node: LifecycleView): boolean =>
+  includesMember(catalogMembers(node), node.self!);

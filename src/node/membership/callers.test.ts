@@ -4,7 +4,7 @@ import { ETCD } from '../../core/types.ts';
 import { Roster } from '../cluster/roster.ts';
 import { NODE_DEFAULTS } from '../config.ts';
 import { claimant, foreignCaller, noteCaller, noteEmptyStart, suspectedPeers } from './callers.ts';
-import { newMemberWatch } from './state.ts';
+import { MemberWatch } from './state.ts';
 import type { MembershipView } from './view.ts';
 
 const [SELF, LISTED, STRANGER] = [nodeId(1), nodeId(2), nodeId(3)];
@@ -14,7 +14,7 @@ const HOUR = millis(3_600_000);
 function startEmpty(cluster: string | null, ids = [SELF, LISTED], database: number | null = null) {
   const groups = [{ store: { tables: database === null ? [] : [{ database, keys: 1 }] } }];
   const config = { ...NODE_DEFAULTS, id: SELF, ids, addresses: new Map() };
-  const parts = { config, roster: new Roster(config), memberWatch: newMemberWatch() };
+  const parts = { config, roster: new Roster(config), memberWatch: new MemberWatch() };
   const node = { ...parts, groups, cluster, now: millis(1) } as unknown as MembershipView;
   noteEmptyStart(node);
   return node;

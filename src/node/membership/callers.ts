@@ -46,26 +46,18 @@ interface Call {
   readonly until: number;
 }
 
-export interface Callers {
+export class Callers {
   /** Rule 1: the last sign of each unlisted caller. NOBODY stands for all that need TLS. */
-  readonly signs: Map<NodeId, Sign>;
+  readonly signs = new Map<NodeId, Sign>();
   /** When the last of those has called. */
-  tlsCallAt: Millis;
+  tlsCallAt = millis(0);
   /** Rule 2 holds until then. It is 0 unless the node started empty. */
-  youngUntil: Millis;
+  youngUntil = millis(0);
   /** The caller that keeps this node out of service, and until when. */
-  claim: Call | null;
+  claim: Call | null = null;
   /** The caller that this node warns of, and until when. */
-  warning: Call | null;
+  warning: Call | null = null;
 }
-
-export const newCallers = (): Callers => ({
-  signs: new Map(),
-  tlsCallAt: millis(0),
-  youngUntil: millis(0),
-  claim: null,
-  warning: null,
-});
 
 export function noteEmptyStart({ memberWatch, now }: MembershipView): void {
   memberWatch.callers.youngUntil = millis(now + YOUNG_MS);

@@ -1,7 +1,6 @@
 /** How a change of the wanted members gets into the log: from a client, or from a leader itself. */
 
 import { type Failure, failure } from '../../base/errors.ts';
-import { allMembers } from '../../core/members.ts';
 import { type Host, replicasMax } from '../../core/placement/planner.ts';
 import type { CatalogChange, Login, Refusal } from '../../core/protocol/logins.ts';
 import type { ListedMember } from '../../core/protocol/resp/server.ts';
@@ -18,8 +17,7 @@ import {
   writeRecord,
 } from '../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { CommonView } from '../common.ts';
-import { findGroup } from '../common.ts';
+import { type CommonView, catalogMembers, findGroup } from '../common.ts';
 import { HTTP_ADDRESS } from '../config.ts';
 import { type Group, isLeading } from '../group.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
@@ -32,8 +30,7 @@ import type { HostsView, MembershipView } from './view.ts';
 
 /** The members of a cluster that has no record yet, or why they are not known. */
 export function firstRecord(node: CommonView): MemberRecord | string {
-  const group = findGroup(node, CATALOG_GROUP);
-  const all = group === null ? [] : allMembers(currentConfiguration(group.raft));
+  const all = catalogMembers(node);
   if (all.length === 0) return 'this node knows no cluster yet';
   const members: MemberLine[] = [];
   for (const id of new Set(all.map((member) => member.id))) {

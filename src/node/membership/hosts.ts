@@ -1,15 +1,12 @@
 /** What this node knows of the others: who is present, who is dead, and the planner's input. */
 
 import type { NodeId } from '../../base/units.ts';
-import { allMembers } from '../../core/members.ts';
 import type { Host, Layout } from '../../core/placement/planner.ts';
 import { allMoves, type Homes, withMove } from '../../core/placement/planner.ts';
 import type { Move, Placement } from '../../core/placement/record.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Neighbour } from '../cluster/placement.ts';
-import { findGroup } from '../common.ts';
+import { catalogMembers } from '../common.ts';
 import { freshWord } from '../route.ts';
 import type { HostsView } from './view.ts';
 
@@ -66,8 +63,7 @@ function isLost(node: HostsView, record: Placement, id: NodeId): boolean {
 
 /** The members of the catalog's group, and the nodes that the record names. */
 export function hostsOf(node: HostsView, record: Placement | null): Host[] {
-  const catalog = findGroup(node, CATALOG_GROUP);
-  const members = catalog === null ? [] : allMembers(currentConfiguration(catalog.raft));
+  const members = catalogMembers(node);
   const ids = new Set([...members.map(({ id }) => id), ...(record?.homes.flat() ?? [])]);
   const { wanted } = node.roster;
   return [...ids]

@@ -8,9 +8,7 @@
  *    of its peers passes the call to the catalog's leader, which adds the node.
  */
 import { type ClusterId, millis, NOBODY, type NodeId } from '../../base/units.ts';
-import { allMembers } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
 import {
   decodeText,
   encodeText,
@@ -24,8 +22,7 @@ import {
 } from '../../core/roster/codec.ts';
 import { lineOf } from '../../core/roster/record.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import type { CommonView } from '../common.ts';
-import { findGroup } from '../common.ts';
+import { type CommonView, catalogMembers, findGroup } from '../common.ts';
 import { isLeading } from '../group.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { admitCertified, firstRecord } from './changes.ts';
@@ -39,8 +36,7 @@ function send(node: MembershipView, to: NodeId, type: number, text: string): voi
 
 /** The members that `--peers` leaves out, in a cluster that has no record with their addresses. */
 export function unlistedMembers(node: CommonView): NodeId[] {
-  const group = node.roster.record === null ? findGroup(node, CATALOG_GROUP) : null;
-  const members = group === null ? [] : allMembers(currentConfiguration(group.raft));
+  const members = node.roster.record === null ? catalogMembers(node) : [];
   return [...new Set(members.map(({ id }) => id))].filter((id) => !node.roster.ids.includes(id));
 }
 

@@ -1,10 +1,9 @@
 /** The turn's membership step: promotes or removes learners, and checks this node's membership. */
 
 import { millis } from '../../base/units.ts';
-import { allMembers, includesMember } from '../../core/members.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
+import { includesMember } from '../../core/members.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
+import { catalogMembers, findGroup } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepFormation } from './bootstrap.ts';
 import { updateLinks, updateStanding } from './follow.ts';
@@ -41,11 +40,8 @@ export function checkOwnMembership(node: MembershipView): void {
 function isMemberOfCatalog(node: MembershipView): boolean {
   const group = findGroup(node, CATALOG_GROUP);
   if (group === null || group.store.settings === null) return false;
-  return hasLeaderContact(node, group) && isInConfiguration(node, group);
+  return hasLeaderContact(node, group) && includesMember(catalogMembers(node), node.self!);
 }
-
-const isInConfiguration = (node: MembershipView, { raft }: Group): boolean =>
-  includesMember(allMembers(currentConfiguration(raft)), node.self!);
 
 /** Without a leader, our configuration may have been truncated or changed unnoticed. */
 function hasLeaderContact({ now, config }: MembershipView, group: Group): boolean {

@@ -21,35 +21,29 @@ import type { TimingView } from './view.ts';
 export const STAGES = ['queue', 'fsync', 'replicate', 'apply', 'reply'] as const;
 export type Stage = (typeof STAGES)[number];
 
-export interface Timings {
-  readonly stages: Readonly<Record<Stage, Distribution>>;
+export class Timings {
+  readonly stages: Readonly<Record<Stage, Distribution>> = {
+    queue: newDurations(),
+    fsync: newDurations(),
+    replicate: newDurations(),
+    apply: newDurations(),
+    reply: newDurations(),
+  };
   /** Round trips of direct pings, by peer. */
   readonly roundTrips: Map<NodeId, Distribution>;
   /** By peer: the direct pings in a row that it has not answered in time. */
-  readonly missedPings: Map<NodeId, number>;
+  readonly missedPings = new Map<NodeId, number>();
   /** WAL appends that are not durable yet, oldest first. */
-  readonly appends: { readonly ticket: Ticket; readonly since: number }[];
+  readonly appends: { readonly ticket: Ticket; readonly since: number }[] = [];
   /** When the current ping was sent. */
-  pingedAt: number;
+  pingedAt = 0;
   /** Returns microseconds. If null, stages within a turn measure 0. */
   readonly stopwatch: (() => number) | null;
-}
 
-export function newTimings(peers: readonly NodeId[], stopwatch: (() => number) | null): Timings {
-  return {
-    stages: {
-      queue: newDurations(),
-      fsync: newDurations(),
-      replicate: newDurations(),
-      apply: newDurations(),
-      reply: newDurations(),
-    },
-    roundTrips: new Map(peers.map((peer) => [peer, newDurations()])),
-    missedPings: new Map(),
-    appends: [],
-    pingedAt: 0,
-    stopwatch,
-  };
+  constructor(peers: readonly NodeId[], stopwatch: (() => number) | null) {
+    this.roundTrips = new Map(peers.map((peer) => [peer, newDurations()]));
+    this.stopwatch = stopwatch;
+  }
 }
 
 /** Records a stage that ends in this turn. `since` is a turn's time in microseconds. */

@@ -6,7 +6,7 @@
 
 import { type GroupId, millis } from '../../base/units.ts';
 import { clientKeys, databaseCounts, logicalBytes } from '../../core/engine/totals.ts';
-import { allMembers, includesMember, sameMember } from '../../core/members.ts';
+import { includesMember, sameMember } from '../../core/members.ts';
 import {
   type Announcement,
   decodeAnnouncement,
@@ -21,7 +21,7 @@ import { isChangePending } from '../../core/raft/membership.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import { keyRing } from '../../core/router/ring.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
+import { catalogMembers, findGroup } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { isCutOff, presenceOf } from '../membership/hosts.ts';
 import { memberReport } from '../membership/report.ts';
@@ -116,8 +116,7 @@ function ownPresence(node: PlacementView): Presence {
 
 /** The catalog's group has every node. A node that has just joined may be missing from our copy. */
 function send(node: PlacementView, type: number, group: GroupId, body: Uint8Array): void {
-  const catalog = findGroup(node, CATALOG_GROUP);
-  const members = catalog === null ? [] : allMembers(currentConfiguration(catalog.raft));
+  const members = catalogMembers(node);
   for (const id of node.roster.links.keys()) {
     const present = presenceOf(node, id)?.member;
     const targets = members.filter((member) => member.id === id);

@@ -15,11 +15,12 @@ import {
   librariesRevision,
   storedLibraries,
 } from '../../core/features/scripts/stored-libraries.ts';
-import { allMembers, includesMember } from '../../core/members.ts';
+import { includesMember } from '../../core/members.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { catalogMembers } from '../common.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { presenceOf } from '../membership/hosts.ts';
 import { addLearner, reconfigure } from '../membership/replacement.ts';
@@ -37,7 +38,7 @@ const isFree = (group: Group): boolean =>
 export function steerPlacement(node: PlacementView, catalog: Group): void {
   const { record } = node.placement;
   if (record === null) return;
-  const members = allMembers(currentConfiguration(catalog.raft));
+  const members = catalogMembers(node);
   for (const group of node.groups) {
     if (!isFree(group)) continue;
     const ids = record.homes[group.id]!;

@@ -44,14 +44,12 @@ interface Report extends Credit {
   readonly until: Millis;
 }
 
-export interface CreditReports {
+export class CreditReports {
   /** The newest report of each follower, for each group that we lead. */
-  received: Report[];
+  received: Report[] = [];
   /** When we last reported our credit. Null: it limits nobody. */
-  sentAt: Millis | null;
+  sentAt: Millis | null = null;
 }
-
-export const newCreditReports = (): CreditReports => ({ received: [], sentAt: null });
 
 export function isForwardingPaused(node: ProposalsView): boolean {
   for (const route of node.routes) {

@@ -17,11 +17,10 @@ import { isLeading } from '../group.ts';
 import { uncommittedBytes, updateLogCredit } from '../storage/log-credit.ts';
 import { fillBytes, fullBytes } from '../storage/log-limits.ts';
 import {
-  type CreditReports,
+  CreditReports,
   forwardedBytes,
   isForwardingPaused,
   isPaused as isRoutePaused,
-  newCreditReports,
   paceFollowers,
   quorumRate,
   reportCredit,
@@ -54,34 +53,21 @@ interface TurnWriters {
   readonly bytes: number[];
 }
 
-export interface Throttle {
-  readonly reports: CreditReports;
-  isOn: boolean;
-  readonly turn: TurnWriters;
+export class Throttle {
+  readonly reports = new CreditReports();
+  isOn = false;
+  readonly turn: TurnWriters = { count: 0, connection: [], bytes: [] };
   /** The writers that wait, oldest first. */
-  readonly waiting: Writer[];
-  areFollowersWaiting: boolean;
+  readonly waiting: Writer[] = [];
+  areFollowersWaiting = false;
   /** The log's growth since the throttle is on, and the part of it that the rate has paid for. */
-  grownBytes: number;
-  paidBytes: number;
+  grownBytes = 0;
+  paidBytes = 0;
   /** At the end of the last turn. */
-  fillBytes: number;
-  forwardedBytes: number;
-  wakeAt: Millis;
+  fillBytes = 0;
+  forwardedBytes = 0;
+  wakeAt = millis(0);
 }
-
-export const newThrottle = (): Throttle => ({
-  reports: newCreditReports(),
-  isOn: false,
-  turn: { count: 0, connection: [], bytes: [] },
-  waiting: [],
-  areFollowersWaiting: false,
-  grownBytes: 0,
-  paidBytes: 0,
-  fillBytes: 0,
-  forwardedBytes: 0,
-  wakeAt: millis(0),
-});
 
 export const isThrottling = ({ throttle }: ProposalsView): boolean => throttle.isOn;
 

@@ -24,50 +24,36 @@ import { ScriptInterests } from './script-interests.ts';
 import { type CloseReason, Subscribers } from './subscribers.ts';
 import type { Topic } from './topics.ts';
 
-export interface PubSubState extends MessageReaders {
+export class PubSubState implements MessageReaders {
   readonly subscribers: Subscribers;
-  readonly changes: Changes;
+  readonly changes = new Changes();
+  readonly published: Published[] = [];
   /** True whenever a connection has a subscription. */
-  isListening: boolean;
-  readonly keyspace: ReadonlySet<Topic>;
+  isListening = false;
+  readonly keyspace = new Set<Topic>();
   readonly fanOut: FanOut;
-  readonly outgoing: Outgoing;
+  readonly outgoing = new Outgoing();
   readonly countSender: CountSender;
-  readonly remotes: Remotes;
-  readonly interests: ScriptInterests;
-  closeAll(reason: CloseReason): void;
-}
+  readonly remotes = new Remotes();
+  readonly interests = new ScriptInterests();
 
-export function newPubSub({ subscriptionBytesMax, messageBytesMax }: NodeConfig): PubSubState {
-  const outgoing = new Outgoing();
-  const keyspace = new Set<Topic>();
-  const subscribers: Subscribers = new Subscribers(subscriptionBytesMax, {
-    changed: (topic) => {
-      countSender.noteChange(topic);
-      if (topic.count === 0) keyspace.delete(topic);
-      else if (mayGetNotifications(topic)) keyspace.add(topic);
-    },
-    left: (subscriber) => outgoing.drop(subscriber),
-  });
-  const countSender = new CountSender(subscribers.topics);
-  const fanOut = new FanOut(subscribers, outgoing, messageBytesMax);
-  const published: Published[] = [];
-  return {
-    subscribers,
-    changes: new Changes(),
-    published,
-    isListening: false,
-    keyspace,
-    fanOut,
-    outgoing,
-    countSender,
-    remotes: new Remotes(),
-    interests: new ScriptInterests(),
-    // The queued messages go too, so that a subscription which is queued among them starts later.
-    closeAll(reason) {
-      subscribers.closeAll(reason);
-      fanOut.dropMessages();
-      clearList(published);
-    },
-  };
+  constructor({ subscriptionBytesMax, messageBytesMax }: NodeConfig) {
+    this.subscribers = new Subscribers(subscriptionBytesMax, {
+      changed: (topic) => {
+        this.countSender.noteChange(topic);
+        if (topic.count === 0) this.keyspace.delete(topic);
+        else if (mayGetNotifications(topic)) this.keyspace.add(topic);
+      },
+      left: (subscriber) => this.outgoing.drop(subscriber),
+    });
+    this.countSender = new CountSender(this.subscribers.topics);
+    this.fanOut = new FanOut(this.subscribers, this.outgoing, messageBytesMax);
+  }
+
+  /** The queued messages go too, so that a subscription which is queued among them starts later. */
+  closeAll(reason: CloseReason): void {
+    this.subscribers.closeAll(reason);
+    this.fanOut.dropMessages();
+    clearList(this.published);
+  }
 }

@@ -15,7 +15,7 @@ import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
 import { findGroup } from '../common.ts';
 import { GroupReads } from '../entries/state.ts';
-import { type Group, isLeading } from '../group.ts';
+import { type Group, isLeading, Membership, Proposals, ReadRounds, Saving } from '../group.ts';
 import { HeldMessages } from '../replication/held-messages.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
 import { readExtendsTimeouts } from '../requests/store-jobs.ts';
@@ -181,57 +181,14 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
       reads: new ReadBatchBuilder(),
       staleReads: new ReadBatchBuilder(),
     },
-    proposals: {
-      waiting: [],
-      isUnordered: false,
-      lastTimedOut: null,
-      quickAt: Number.NEGATIVE_INFINITY,
-      gatherUntil: 0,
-    },
-    readRounds: {
-      nextId: 1,
-      requested: [],
-      questions: [],
-      asked: [],
-      confirmed: [],
-      refused: [],
-      safe: [],
-      expiring: [],
-      delayed: new Set(),
-      triedAt: 0,
-      retry: null,
-      stale: [],
-      blockedAt: null,
-    },
+    proposals: new Proposals(),
+    readRounds: new ReadRounds(),
     route,
     routing: route.routing,
     unsynced: { held: new HeldMessages(), turnTicket: 0, tickets: [], marks: [] },
-    saving: {
-      isWanted: false,
-      backupIndex: 0,
-      cuedAfter: -1,
-      cues: { term: 0, heartbeat: 0, share: 0 },
-      isDamaged: false,
-      isOutOfSpace: false,
-      retryAt: millis(0),
-      newBytes: 0,
-      coveredBytes: 0,
-      unpaidWork: 0,
-      logBytesAtStart: 0,
-      pace: null,
-      sliceFactor: 1,
-      confirmation: null,
-      releasable: ZERO_INDEX,
-      pinned: null,
-    },
+    saving: new Saving(),
     counters: { reads: 0, writes: 0 },
     install: { targets: [], incoming: null, lastIndex: ZERO_INDEX },
-    membership: {
-      discardRequests: [],
-      caughtUp: { index: ZERO_INDEX, at: millis(0) },
-      ownEntry: null,
-      handOverAt: millis(0),
-      copying: null,
-    },
+    membership: new Membership(),
   };
 }

@@ -18,7 +18,7 @@
  * refused if the users change before that. A change of the revoked certificates counts as one of users.
  */
 
-import { type Millis, NEVER, NOBODY } from '../../base/units.ts';
+import { type Millis, millis, NEVER, NOBODY } from '../../base/units.ts';
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { REVOKED_RECORD, readRevocations } from '../../core/access/revoked-keys.ts';
 import type { Users } from '../../core/access/users.ts';
@@ -52,47 +52,31 @@ export interface RevokedKeys {
   readonly digests: readonly string[];
 }
 
-export interface UserWatch {
+export class UserWatch {
   /** The store whose catalog was read, and its count of changes then. */
-  store: StoreState | null;
-  changes: number;
+  store: StoreState | null = null;
+  changes = 0;
   /** When `storeFirstUsers` next sends its commands. NEVER: it has none to send. */
-  seedAt: number;
+  seedAt: number = NEVER;
   /** This node or a peer has had a record of users. */
-  exist: boolean;
+  exist = false;
   /** This node or a peer has had a record of revoked certificates. */
-  hasRevocations: boolean;
+  hasRevocations = false;
   /** When rule 4 began, or null if it does not apply. */
-  closingSince: Millis | null;
+  closingSince: Millis | null = null;
   /** At the boot the log held a change of users, and the node has not caught up since (rule 2). */
-  hasPendingChange: boolean;
+  hasPendingChange = false;
   /** Rule 2 as well, but nothing shows that there are users: the cluster may be a new one. */
-  lacksCatalog: boolean;
-  isCaughtUp: boolean;
+  lacksCatalog = false;
+  isCaughtUp = false;
   /** The users became known after this turn had routed its requests. */
-  hasJustLearnt: boolean;
+  hasJustLearnt = false;
   /** When a leader was last known, and when one was found after a long time without. */
-  leaderAt: Millis;
-  foundAt: Millis | null;
+  leaderAt = millis(0);
+  foundAt: Millis | null = null;
   /** The host reads this after each turn, and closes the connections of these certificates. */
-  revoked: RevokedKeys;
+  revoked: RevokedKeys = { revision: 0, digests: [] };
 }
-
-export const newUserWatch = (): UserWatch => ({
-  store: null,
-  changes: 0,
-  seedAt: NEVER,
-  exist: false,
-  hasRevocations: false,
-  closingSince: null,
-  hasPendingChange: false,
-  lacksCatalog: false,
-  isCaughtUp: false,
-  hasJustLearnt: false,
-  leaderAt: 0 as Millis,
-  foundAt: null,
-  revoked: { revision: 0, digests: [] },
-});
 
 const isGuarded = (watch: UserWatch): boolean => watch.exist || watch.hasRevocations;
 

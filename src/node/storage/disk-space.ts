@@ -55,40 +55,26 @@ const VOTE_BYTES_MAX = 16 * 1024;
 
 export type SpaceLevel = 'ample' | 'short' | 'exhausted';
 
-export interface DiskSpace {
-  level: SpaceLevel;
+export class DiskSpace {
+  level: SpaceLevel = 'ample';
   /** Exhausted, or about to be. */
-  isNearlyFull: boolean;
+  isNearlyFull = false;
   /** Free disk space at the last poll. */
-  freeBytes: number;
-  pollAt: Millis;
-  reportAt: Millis;
-  reportedAt: Millis | null;
+  freeBytes = 0;
+  pollAt = millis(0);
+  reportAt = millis(0);
+  reportedAt: Millis | null = null;
   /** Members that reported low space, and when each report expires. */
-  readonly shortUntil: Map<string, Millis>;
+  readonly shortUntil = new Map<string, Millis>();
   /** The same for members that are exhausted or nearly so. */
-  readonly exhaustedUntil: Map<string, Millis>;
+  readonly exhaustedUntil = new Map<string, Millis>();
   /** When the level was last ample. */
-  ampleAt: Millis;
+  ampleAt = millis(0);
   /** When leadership was last transferred because of low space. */
-  transferredAt: Millis;
+  transferredAt = millis(0);
   /** Until when a leader's DISK_FULL for a forwarded write counts. Only reports depend on it. */
-  refusedUntil: Millis;
+  refusedUntil = millis(0);
 }
-
-export const newDiskSpace = (): DiskSpace => ({
-  level: 'ample',
-  isNearlyFull: false,
-  freeBytes: 0,
-  pollAt: millis(0),
-  reportAt: millis(0),
-  reportedAt: null,
-  shortUntil: new Map(),
-  exhaustedUntil: new Map(),
-  ampleAt: millis(0),
-  transferredAt: millis(0),
-  refusedUntil: millis(0),
-});
 
 /** Polls the disk at intervals. It runs in every turn while space is not ample. */
 export function watchDiskSpace(node: StorageView): void {

@@ -18,7 +18,7 @@
  *    fills, and writers get OVERLOADED.
  */
 
-import { type Millis, millis } from '../../base/units.ts';
+import { millis } from '../../base/units.ts';
 import { storedBytes } from '../../core/engine/totals.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import type { CommonView } from '../common.ts';
@@ -42,36 +42,24 @@ export interface Credit {
   spanMs: number;
 }
 
-export interface LogCredit extends Credit {
+export class LogCredit implements Credit {
+  bytes = 0;
+  spanMs = 0;
   /** The credit limits writers (rule 2). */
-  isLimiting: boolean;
-  isBehind: boolean;
+  isLimiting = false;
+  isBehind = false;
   /** Writers have used two thirds of the room, so the next snapshot begins at once (rule 4). */
-  isShort: boolean;
-  roomBytes: number;
+  isShort = false;
+  roomBytes = 0;
   /** When the snapshot fell behind or the one before it ended, and how long that one took. */
-  since: Millis;
-  lastDurationMs: number;
+  since = millis(0);
+  lastDurationMs = 0;
   /** The sum of the groups' snapshot indexes. It changes when a snapshot ends. */
-  savedIndexes: number;
+  savedIndexes = 0;
   /** The most bytes that the running snapshots have written and verified, in any attempt. */
-  mostDoneBytes: number;
-  advancedAt: Millis;
+  mostDoneBytes = 0;
+  advancedAt = millis(0);
 }
-
-export const newLogCredit = (): LogCredit => ({
-  bytes: 0,
-  spanMs: 0,
-  isLimiting: false,
-  isBehind: false,
-  isShort: false,
-  roomBytes: 0,
-  since: millis(0),
-  lastDurationMs: 0,
-  savedIndexes: 0,
-  mostDoneBytes: 0,
-  advancedAt: millis(0),
-});
 
 /** Call it once a turn, after the throttle has measured the log. */
 export function updateLogCredit(

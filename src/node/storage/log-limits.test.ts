@@ -4,7 +4,7 @@ import { newLog } from '../../core/raft/log.ts';
 import { NODE_DEFAULTS } from '../config.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
-import { newLogCredit } from './log-credit.ts';
+import { LogCredit } from './log-credit.ts';
 import { isLogLong, replayBytesMax } from './log-limits.ts';
 
 const MIB = 1024 * 1024;
@@ -18,7 +18,7 @@ function isDue(newBytes: number, underWayBytes: number): boolean {
   const group = { raft, store, saving: { newBytes, logBytesAtStart: 0 } } as unknown as Group;
   const wal = { stats: { writtenBytes: 0 } };
   const held = { groups: [group], awake: [group], sleepers: { contentBytes: 0 } };
-  const node = { config: NODE_DEFAULTS, ...held, wal, logCredit: newLogCredit() };
+  const node = { config: NODE_DEFAULTS, ...held, wal, logCredit: new LogCredit() };
   return isLogLong(node as unknown as NodeState, group);
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { LogIndex, NodeId, StoreId } from '../../base/units.ts';
 import type { Configuration, Member } from '../../core/types.ts';
-import { newMemberWatch } from '../../node/membership/state.ts';
+import { MemberWatch } from '../../node/membership/state.ts';
 import { PeerLevels } from '../../node/replication/peer-levels.ts';
 import type { NodeState } from '../../node/state.ts';
 import { foreignText } from '../../runtime/members/foreign-peers.ts';
@@ -61,7 +61,7 @@ function nodeOf({
       settings: { groupCount: 1 },
     },
     formation: { ids: [1, 2, 3], heard: new Map(words) },
-    memberWatch: newMemberWatch(),
+    memberWatch: new MemberWatch(),
     roster: { standing: 'member', mayForm: true, ids: [1, 2, 3], wishFor: () => null },
     foreign: new Map(),
     levels: new PeerLevels(),
@@ -96,7 +96,7 @@ describe('peers of another cluster', () => {
       foreignText({
         cluster: 'aa',
         foreign: new Map(),
-        memberWatch: newMemberWatch(),
+        memberWatch: new MemberWatch(),
       } as unknown as NodeState),
     ).toBeNull();
   });

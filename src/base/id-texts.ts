@@ -4,6 +4,7 @@
  * The cache is bounded and direct-mapped: an id evicts the one in its slot. It affects only speed.
  */
 import { toHex } from './bytes.ts';
+import { equalRanges } from './copy.ts';
 
 export const ID_BYTES = 16;
 /** Two ids in one slot evict each other with every frame, so few must share one. */
@@ -17,19 +18,10 @@ export class IdTexts {
   textOf(bytes: Uint8Array, at: number): string {
     // Ids are random: any of their bits will do.
     const slot = (bytes[at]! ^ bytes[at + ID_BYTES - 1]!) % SLOTS;
-    if (!this.#isIn(slot, bytes, at)) {
+    if (!equalRanges(this.#bytes, slot * ID_BYTES, bytes, at, ID_BYTES)) {
       this.#bytes.set(bytes.subarray(at, at + ID_BYTES), slot * ID_BYTES);
       this.#texts[slot] = toHex(bytes.subarray(at, at + ID_BYTES));
     }
     return this.#texts[slot]!;
-  }
-
-  #isIn(slot: number, bytes: Uint8Array, at: number): boolean {
-    const memo = this.#bytes;
-    const from = slot * ID_BYTES;
-    for (let byte = 0; byte < ID_BYTES; byte++) {
-      if (memo[from + byte] !== bytes[at + byte]) return false;
-    }
-    return true;
   }
 }

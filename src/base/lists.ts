@@ -56,3 +56,12 @@ export function placeOf<Item extends number | string>(
 ): number {
   return countWhile(sorted.length, (place) => sorted[place]! < wanted);
 }
+
+/** Returns `larger` with the contents of `old`. */
+export function grown<Column extends { set(from: Column): void }>(
+  old: Column,
+  larger: Column,
+): Column {
+  larger.set(old);
+  return larger;
+}

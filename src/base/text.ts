@@ -171,19 +171,9 @@ const NEGATIVE_LIMIT_TEXT = `${-I64_MIN}`;
  * sign, no space, no leading zero, no "-0"; so parsing and formatting undo each other.
  */
 export function parseI64(bytes: Uint8Array, from: number, to: number): bigint | null {
-  const negative = from < to && bytes[from] === 0x2d;
-  const digitsAt = negative ? from + 1 : from;
-  const digits = to - digitsAt;
-  if (digits < 1 || digits > I64_DIGITS_MAX) return null;
-  if (bytes[digitsAt] === 0x30 && (digits > 1 || negative)) return null;
-  const split = Math.min(to, digitsAt + EXACT_DIGITS);
-  const head = readDigits(bytes, digitsAt, split);
-  const tail = readDigits(bytes, split, to);
-  if (head < 0 || tail < 0) return null;
-  let value = BigInt(head);
-  if (split < to) value = value * 10n ** BigInt(to - split) + BigInt(tail);
-  if (negative) value = -value;
-  return value < I64_MIN || value > I64_MAX ? null : value;
+  const value = parseClampedI64(bytes, from, to);
+  if (value === null) return null;
+  return BigInt(Math.abs(value) < Number.MAX_SAFE_INTEGER ? value : decodeUtf8(bytes, from, to));
 }
 
 /** Like `parseI64`, clamped to ±(2^53 − 1). It makes no bigint, which is most of the cost of parsing. */
@@ -205,17 +195,6 @@ export function parseClampedI64(bytes: Uint8Array, from: number, to: number): nu
   }
   if (order > 0) return null;
   return negative ? -value : value;
-}
-
-/** Parses at most fifteen digits. Returns -1 if a byte is not a digit. */
-function readDigits(bytes: Uint8Array, from: number, to: number): number {
-  let value = 0;
-  for (let at = from; at < to; at++) {
-    const digit = bytes[at]! - 0x30;
-    if (digit < 0 || digit > 9) return -1;
-    value = value * 10 + digit;
-  }
-  return value;
 }
 
 /** Text as a range of bytes. */

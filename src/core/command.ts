@@ -68,21 +68,9 @@ const PLAIN_HEAD_BYTES = 16;
 export const ABSENT = 0xffff_ffff;
 
 /** A decoded command: offsets into the bytes it was read from. Reused; holds no copy. */
-export interface CommandView {
-  size: number;
-  operation: number;
-  flags: number;
-  database: number;
-  session: number;
-  sequence: number;
-  lowestUnacknowledged: number;
-  keyAt: number;
-  keyBytes: number;
-  valueAt: number;
-  valueBytes: number;
-}
+export type CommandView = ReturnType<typeof newCommandView>;
 
-export function newCommandView(): CommandView {
+export function newCommandView() {
   return {
     size: 0,
     operation: 0,

@@ -18,6 +18,7 @@
 import { assert } from '../base/assert.ts';
 import { Copier } from '../base/copier.ts';
 import { LargeBuffer } from '../base/large-buffer.ts';
+import { grown } from '../base/lists.ts';
 
 const VALUES_FIRST = 4096;
 /**
@@ -151,18 +152,10 @@ export class ResultLane {
 
   #growRows(): void {
     const size = this.status.length * 2;
-    const status = new Uint8Array(size);
-    const revision = new Float64Array(size);
-    const valueAt = new Uint32Array(size);
-    const valueBytes = new Uint32Array(size);
-    status.set(this.status);
-    revision.set(this.revision);
-    valueAt.set(this.valueAt);
-    valueBytes.set(this.valueBytes);
-    this.status = status;
-    this.revision = revision;
-    this.valueAt = valueAt;
-    this.valueBytes = valueBytes;
+    this.status = grown(this.status, new Uint8Array(size));
+    this.revision = grown(this.revision, new Float64Array(size));
+    this.valueAt = grown(this.valueAt, new Uint32Array(size));
+    this.valueBytes = grown(this.valueBytes, new Uint32Array(size));
   }
 
   /** Returns false if a value of `bytes` does not fit. A row without a value always fits. */

@@ -44,14 +44,15 @@ export function encodeTransaction(
   let size = TX_HEAD_BYTES + all.length * TX_COMMAND_BYTES;
   for (const command of all) for (const text of stringsOf(command)) size += text.length;
   const bytes = new Uint8Array(size);
+  const view = new DataView(bytes.buffer);
   putU32BE(bytes, 0, conditions.length);
   putU32BE(bytes, 4, commands.length);
   let at = TX_HEAD_BYTES;
   for (const command of all) {
     const { operation, condition = 0, expiry = 0, flags = 0, number = 0, second = 0 } = command;
     bytes.set([operation, condition, expiry, flags], at);
-    putBits(bytes, at + 4, BigInt(number));
-    putBits(bytes, at + 12, BigInt(second));
+    view.setBigUint64(at + 4, BigInt(number));
+    view.setBigUint64(at + 12, BigInt(second));
     at += 20;
     for (const text of stringsOf(command)) {
       putU32BE(bytes, at, text.length);
@@ -60,11 +61,6 @@ export function encodeTransaction(
     }
   }
   return bytes;
-}
-
-function putBits(bytes: Uint8Array, at: number, value: bigint): void {
-  putU32BE(bytes, at, Number(BigInt.asUintN(32, value >> 32n)));
-  putU32BE(bytes, at + 4, Number(BigInt.asUintN(32, value)));
 }
 
 /** The rows in the value of a transaction's VALUE result. Their values are views. */

@@ -202,14 +202,14 @@ export interface CursorOptions {
 /** Where popped elements go back to: an end of their list, or their score in a sorted set. */
 export type PopEnd = 'LEFT' | 'RIGHT' | 'SCORE';
 
-/** The columns that most rows leave out. `DEFAULT_TRAITS` has their defaults. */
-export interface Traits {
+/** The columns that most rows leave out, with their defaults. */
+const DEFAULT_TRAITS = {
   /** Redis lists the command as fast. access/categories.ts names Redis' own commands that it lists so. */
-  readonly isFast: boolean;
+  isFast: false,
   /** Redis' flags for its keys, if they follow neither from its row nor from access/key-flags.ts. */
-  readonly keyFlags: string | null;
+  keyFlags: null as string | null,
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
-  readonly events: Events | null;
+  events: null as Events | null,
   /**
    * How a lone command runs if it concerns several groups. The parts are not atomic together.
    *
@@ -221,12 +221,12 @@ export interface Traits {
    * - `by-index`: it runs in the group of the hash tag in a search index's name, or else in the home group.
    * - `by-group`: with CATALOG, it runs in the group that word 2 names.
    */
-  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-index' | 'by-group' | null;
+  split: null as 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-index' | 'by-group' | null,
   /**
    * What the keys start with that it uses without naming them. If the home group has all such keys,
    * it runs the command alone, also in a transaction or a script.
    */
-  readonly keyPrefixes: ((args: Arguments) => Uint8Array[]) | null;
+  keyPrefixes: null as ((args: Arguments) => Uint8Array[]) | null,
   /**
    * What a write does to each of its keys. An importer needs that if the source has run it on keys
    * that lie in several groups here (replayed/effects.ts). Null: the importer refuses it then.
@@ -237,7 +237,7 @@ export interface Traits {
    * - `moves-member`, `moves-element`: a part of the first set or list goes to the second.
    * - `stores-first`, `stores-last`: it writes only that key, from the values of all its keys.
    */
-  readonly effect:
+  effect: null as
     | 'deletes'
     | 'sets'
     | 'sets-paths'
@@ -245,42 +245,49 @@ export interface Traits {
     | 'copies'
     | `moves-${'member' | 'element'}`
     | `stores-${'first' | 'last'}`
-    | null;
+    | null,
   /** For `kv group check`: whether its `run` refuses these words with several groups, unless `keyPrefixes` allows them. */
-  readonly needsOneGroup: ((args: Arguments) => boolean) | null;
+  needsOneGroup: null as ((args: Arguments) => boolean) | null,
   /**
    * How the replies of those parts become one. `latest` takes any. `sum` adds integers, `join` puts
    * arrays end to end, and `in-key-order` orders their items as the keys were given. The others
    * each fit one form of reply: that of RANDOMKEY, RANGE and INDEX LIST.
    */
-  readonly merge: 'latest' | 'sum' | 'join' | 'in-key-order' | 'random-key' | 'pages' | 'indexes';
+  merge: 'latest' as
+    | 'latest'
+    | 'sum'
+    | 'join'
+    | 'in-key-order'
+    | 'random-key'
+    | 'pages'
+    | 'indexes',
   /**
    * What its work grows with: the `values` of its keys, the `cells` of their collections, a `copy`
    * of either, the JSON `documents` that it parses, a `page` of an index, or a `script`. The default
    * follows from the row's group.
    */
-  readonly cost: 'values' | 'cells' | 'copy' | 'documents' | 'page' | 'script';
+  cost: 'values' as 'values' | 'cells' | 'copy' | 'documents' | 'page' | 'script',
   /** With `cells`: how many of them it visits. Null: all, or with SHALLOW none. */
-  readonly portion: Portion | null;
+  portion: null as Portion | null,
   /** It is a write that returns the cells that it names and keeps them, so it can return one again and again. */
-  readonly echoesCells: boolean;
+  echoesCells: false,
   /** With one of these words, the command may visit all groups and pending entries of its streams. */
-  readonly visitsPendingWith: readonly string[] | null;
+  visitsPendingWith: null as readonly string[] | null,
   /** For a command that pads its key's value: about the length to which these words pad it. */
-  readonly reach: Reach | null;
+  reach: null as Reach | null,
   /** It reads only a part of a value: words 2 and 3, if it has them, are the first and last byte. */
-  readonly readsRange: boolean;
+  readsRange: false,
   /**
    * With READS, and SPANS_KEYS or SLOW: it may search vectors. Sent alone, it may be postponed, and then
    * runs again (ADR 0121).
    */
-  readonly isPostponable: boolean;
+  isPostponable: false,
   /** Finds the cursor that its words ask for. A Redis client's node then hands out the reply in pages. */
-  readonly cursorOf: ((args: Arguments) => CursorOptions | null) | null;
+  cursorOf: null as ((args: Arguments) => CursorOptions | null) | null,
   /** With PUBLISHES: the channel is a shard channel, which belongs to a group as a key does. */
-  readonly isSharded: boolean;
+  isSharded: false,
   /** With CONNECTION: it changes the database or protocol of the commands after it in a MULTI. */
-  readonly switches: boolean;
+  switches: false,
   /**
    * What it needs rights to, beside the keys that it names. Null: with SPANS_KEYS all keys, and
    * otherwise nothing. So leaving it out never opens a command that spans keys.
@@ -295,52 +302,56 @@ export interface Traits {
    * - `libraries`: all keys, because it changes the code that other users run. With several groups
    *   it must come alone, and runs in group 0 before the others follow.
    */
-  readonly scope: Scope | null;
+  scope: null as Scope | null,
   /** With BLIND: the options after word 2 that reveal the value, and so need the right to read. */
-  readonly readingOptions: readonly string[] | null;
+  readingOptions: null as readonly string[] | null,
   /** Its keys for a script at feature level 4, if a later option has changed how they are found. */
-  readonly keysBeforePatterns: KeyWords | null;
+  keysBeforePatterns: null as KeyWords | null,
   /** What apply sees of the row below feature level 6, if an option of that level has changed it. */
-  readonly beforeRedis8: { readonly keys: KeyWords } | Pick<Traits, 'readingOptions'> | null;
+  beforeRedis8: null as
+    | { readonly keys: KeyWords }
+    | { readonly readingOptions: readonly string[] | null }
+    | null,
   /** Whether finding a key makes it count as used, for eviction. By default that holds for READS. */
-  readonly isUse: boolean;
+  isUse: false,
   /** With `isUse`: it counts as a use even after CLIENT NO-TOUCH. */
-  readonly touches: boolean;
+  touches: false,
   /** With LOCAL: clients send it to a Sentinel, so `sentinel-without-login` opens it to everyone. */
-  readonly findsMaster: boolean;
+  findsMaster: false,
   /** With LOCAL: CLIENT PAUSE ALL does not hold it. Neither does it hold one with BEFORE_LOGIN. */
-  readonly passesPause: boolean;
+  passesPause: false,
   /**
    * What it overwrites, so that a cache evicts only for growth: the `values` that follow its keys, a
    * `timed-value` that follows the key and a time, or the `fields` from word 2 on.
    */
-  readonly replaces: 'values' | 'timed-value' | 'fields' | null;
+  replaces: null as 'values' | 'timed-value' | 'fields' | null,
   /** With BLOCKS: the end of a list that it pops from, unless a word names it. */
-  readonly side: 'LEFT' | 'RIGHT' | null;
+  side: null as 'LEFT' | 'RIGHT' | null,
   /** Only for a pop that has succeeded: where its elements go back to (ADR 0033). Replicated. */
-  readonly popEnd: ((args: Arguments) => PopEnd) | null;
+  popEnd: null as ((args: Arguments) => PopEnd) | null,
   /**
    * Its change to the loaded scripts, which every group needs. It `pins` the source in word 2,
    * `keeps` that in word 1 while there is room, or `clears` all.
    */
-  readonly scriptCache: 'pins' | 'keeps' | 'clears' | null;
+  scriptCache: null as 'pins' | 'keeps' | 'clears' | null,
   /**
    * With RESTORES: it runs in a group that refuses writes (features/follow/fence.ts). The commands after it act
    * on that group alone.
    */
-  readonly passesFence: boolean;
+  passesFence: false,
   /** The record of the catalog that it may change, for those that a node guards. */
-  readonly record:
+  record: null as
     | 'users'
     | 'revoked'
     | 'settings'
     | 'members'
     | 'group-settings'
     | 'placement'
-    | null;
+    | null,
   /** What the audit trail records when it succeeds. Such a command is not for scripts. Replicated. */
-  readonly audit: Audit | null;
-}
+  audit: null as Audit | null,
+};
+export type Traits = Readonly<typeof DEFAULT_TRAITS>;
 
 type Scope =
   | 'count'
@@ -353,42 +364,6 @@ type Scope =
   | 'channels'
   | 'patterns'
   | 'libraries';
-
-const DEFAULT_TRAITS: Traits = {
-  events: null,
-  split: null,
-  effect: null,
-  keyPrefixes: null,
-  needsOneGroup: null,
-  merge: 'latest',
-  cost: 'values',
-  portion: null,
-  echoesCells: false,
-  visitsPendingWith: null,
-  reach: null,
-  readsRange: false,
-  isPostponable: false,
-  cursorOf: null,
-  isSharded: false,
-  switches: false,
-  scope: null,
-  readingOptions: null,
-  keysBeforePatterns: null,
-  beforeRedis8: null,
-  isUse: false,
-  isFast: false,
-  keyFlags: null,
-  touches: false,
-  findsMaster: false,
-  passesPause: false,
-  replaces: null,
-  side: null,
-  popEnd: null,
-  scriptCache: null,
-  passesFence: false,
-  record: null,
-  audit: null,
-};
 
 /** For a command that only asks about a key. */
 export const NO_USE = { isUse: false } as const;

@@ -86,12 +86,7 @@ export function readRequestHead(bytes: Uint8Array, at: number, end: number): For
   };
 }
 
-export interface ForwardReply {
-  readonly nonce: number;
-  readonly term: number;
-  readonly sequence: number;
-  readonly count: number;
-}
+export type ForwardReply = Omit<ForwardRequest, 'lowestUnanswered'>;
 
 export interface ReplyRow {
   kind: number;

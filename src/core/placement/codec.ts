@@ -2,9 +2,10 @@
  * Messages on the PLACEMENT channel (docs/internals/protocol/peers.md). Only a cluster of
  * several groups sends them. A body is a row of little-endian u64 words, then a tail.
  */
-import { align8, concatBytes, getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
+import { align8, concatBytes, getU64, isSafeU64 } from '../../base/bytes.ts';
 import type { LogIndex, NodeId, Term } from '../../base/units.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
+import { encodeFields } from '../forward/fields.ts';
 import { allMembers, decodeConfiguration, encodeConfiguration } from '../members.ts';
 import { GROUPS_MAX } from '../settings.ts';
 import { areSpreadPrefixes } from '../spread-prefixes.ts';
@@ -74,12 +75,6 @@ function padded(text: string): Uint8Array {
   return bytes;
 }
 
-function encodeWords(words: readonly number[]): Uint8Array {
-  const bytes = new Uint8Array(8 * words.length);
-  for (const [at, word] of words.entries()) putU64(bytes, 8 * at, word);
-  return bytes;
-}
-
 function decodeWords(body: Uint8Array, count: number): number[] | null {
   if (body.length < 8 * count) return null;
   const places = Array.from({ length: count }, (_, word) => 8 * word);
@@ -98,7 +93,7 @@ export function encodeAnnouncement(it: Announcement): Uint8Array {
   const state = [it.term, it.commitIndex, flags, it.groupCount, able];
   const figures = [it.keys, it.bytes, it.reads, it.writes, it.bytesSent, it.bytesTotal];
   return concatBytes([
-    encodeWords([...state, ...figures, ...it.databases]),
+    encodeFields([...state, ...figures, ...it.databases]),
     padded(it.tagPatterns + it.spreadPrefixes),
     encodeConfiguration(it.configuration),
   ]);
@@ -149,7 +144,7 @@ export function encodePresence(it: Presence): Uint8Array {
   const flags = Number(it.isConnected) | (Number(it.mayLead) << 1);
   const words = [it.capacityBytes, flags, it.replicas, it.healAfterMs];
   const lengths = [it.applied.length, it.zone.length];
-  return concatBytes([encodeWords([...words, ...lengths, ...it.applied]), padded(it.zone)]);
+  return concatBytes([encodeFields([...words, ...lengths, ...it.applied]), padded(it.zone)]);
 }
 
 export function decodePresence(body: Uint8Array): Presence | null {

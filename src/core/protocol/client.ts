@@ -10,36 +10,26 @@ import type { FrameWriter } from './frame-writer.ts';
 import { encodeHello, type Hello } from './hello.ts';
 import { commandRow, FIELD, FLAG, REQUEST, SESSION_PREFIX_BYTES } from './wire.ts';
 
-export interface RequestView {
-  /** REQUEST, without HELLO; an unknown byte gets an empty payload. */
-  command: number;
-  flags: number;
-  seq: number;
-  /** These three fields apply only with FLAG.SESSION. */
-  session: number;
-  sequence: number;
-  lowestUnacknowledged: number;
-  key: Uint8Array;
-  /** For COMPARE_AND_SWAP; null: the key must not exist. */
-  expected: Uint8Array | null;
-  /** For INCREMENT: the delta in decimal ASCII. For TRANSACTION, READ and CALL: the payload. */
-  value: Uint8Array;
-}
+export type RequestView = ReturnType<typeof newRequestView>;
 
 const NO_BYTES = new Uint8Array(0);
 const WHOLE_PAYLOAD = FIELD.TRANSACTION | FIELD.COMMANDS;
 
-export function newRequestView(): RequestView {
+export function newRequestView() {
   return {
-    command: REQUEST.PING,
+    /** REQUEST, without HELLO; an unknown byte gets an empty payload. */
+    command: REQUEST.PING as number,
     flags: 0,
     seq: 0,
+    /** These three fields apply only with FLAG.SESSION. */
     session: 0,
     sequence: 0,
     lowestUnacknowledged: 0,
-    key: NO_BYTES,
-    expected: null,
-    value: NO_BYTES,
+    key: NO_BYTES as Uint8Array,
+    /** For COMPARE_AND_SWAP; null: the key must not exist. */
+    expected: null as Uint8Array | null,
+    /** For INCREMENT: the delta in decimal ASCII. For TRANSACTION, READ and CALL: the payload. */
+    value: NO_BYTES as Uint8Array,
   };
 }
 

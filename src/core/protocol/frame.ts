@@ -34,47 +34,31 @@ const IN_DATABASE = FIELD.KEY | FIELD.TRANSACTION;
 export const EXPECT_ABSENT = -1;
 
 /** Reused. The inputs are `source`, the frame's start `at`, and the end of received bytes `to`. */
-export interface Frame {
-  source: Uint8Array;
-  at: number;
-  to: number;
-  command: number;
-  /** Without the database. */
-  flags: number;
-  database: number;
-  seq: number;
-  payloadBytes: number;
-  /** The offset of the session prefix; valid only with FLAG.SESSION. */
-  sessionAt: number;
-  keyAt: number;
-  keyBytes: number;
-  expectedAt: number;
-  /** EXPECT_ABSENT: the key must not exist. */
-  expectedBytes: number;
-  valueAt: number;
-  valueBytes: number;
-  /** The next offset to decode. */
-  cursor: number;
+export interface Frame extends ReturnType<typeof newFrame> {
   readonly transaction: TxReader;
 }
 
-export function newFrame(): Frame {
+export function newFrame() {
   return {
-    source: new Uint8Array(0),
+    source: new Uint8Array(0) as Uint8Array,
     at: 0,
     to: 0,
     command: 0,
+    /** Without the database. */
     flags: 0,
     database: 0,
     seq: 0,
     payloadBytes: 0,
+    /** The offset of the session prefix; valid only with FLAG.SESSION. */
     sessionAt: 0,
     keyAt: 0,
     keyBytes: 0,
     expectedAt: 0,
+    /** EXPECT_ABSENT: the key must not exist. */
     expectedBytes: 0,
     valueAt: 0,
     valueBytes: 0,
+    /** The next offset to decode. */
     cursor: 0,
     transaction: new TxReader(),
   };
@@ -206,5 +190,3 @@ function readRest(frame: Frame): Verdict {
 function payloadEnd(frame: Frame): number {
   return frame.at + FRAME_HEADER_BYTES + frame.payloadBytes;
 }
-
-export const isOversized = (payloadBytes: number): boolean => payloadBytes > PAYLOAD_BYTES_MAX;

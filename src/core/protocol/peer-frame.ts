@@ -186,20 +186,8 @@ function putId(bytes: Uint8Array, at: number, id: Uint8Array): void {
 }
 
 /** A frame being read, and its current message. Reused; holds offsets into `bytes`. */
-export interface PeerFrameView {
+export interface PeerFrameView extends ReturnType<typeof newPeerFrameView> {
   readonly ids: IdTexts;
-  bytes: Uint8Array;
-  count: number;
-  from: number;
-  to: number;
-  /** The current message; set by `nextMessage`. The body includes its padding. */
-  channel: number;
-  type: number;
-  group: number;
-  bodyAt: number;
-  bodyBytes: number;
-  /** Where the next message begins. */
-  cursor: number;
 }
 
 /** The message count in the header of a complete frame. */
@@ -210,18 +198,20 @@ export const peerFrameFlags = ({ bytes }: PeerFrameView): number => getU16(bytes
 export const isExpressFrame = (frame: Uint8Array): boolean =>
   frame.length >= PEER_HEADER_BYTES && (frame[FLAGS_AT]! & EXPRESS) !== 0;
 
-export function newPeerFrameView(): PeerFrameView {
+export function newPeerFrameView() {
   return {
     ids: new IdTexts(),
-    bytes: new Uint8Array(0),
+    bytes: new Uint8Array(0) as Uint8Array,
     count: 0,
     from: 0,
     to: 0,
+    /** The current message; set by `nextMessage`. The body includes its padding. */
     channel: 0,
     type: 0,
     group: 0,
     bodyAt: 0,
     bodyBytes: 0,
+    /** Where the next message begins. */
     cursor: 0,
   };
 }

@@ -9,10 +9,10 @@
 import { getU16BE, getU32BE, getU64BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import type { Outcome } from '../../base/error-rows/row.ts';
+import { grown } from '../../base/lists.ts';
 import { decodeUtf8 } from '../../base/text.ts';
 import { STATUS } from '../types.ts';
 import { emptyGather, gatherUpTo, newGather } from './gather.ts';
-import { grown } from './requests.ts';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, REPLY } from './wire.ts';
 import {
   FAILURE_FIXED_BYTES,

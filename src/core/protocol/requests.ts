@@ -13,7 +13,7 @@ import { getU64BE, putU32 } from '../../base/bytes.ts';
 import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import type { ErrorCode } from '../../base/errors.ts';
-import { clearList } from '../../base/lists.ts';
+import { clearList, grown } from '../../base/lists.ts';
 import { WORK } from '../budget/budget.ts';
 import {
   COMMAND_FLAG,
@@ -267,15 +267,6 @@ export class RequestLane {
 
 function expectedPartBytes(frame: Frame): number {
   return 4 + Math.max(0, frame.expectedBytes);
-}
-
-/** `larger` with the contents of `old`. */
-export function grown<Column extends { set(from: Column): void }>(
-  old: Column,
-  larger: Column,
-): Column {
-  larger.set(old);
-  return larger;
 }
 
 export interface PeerFrame {

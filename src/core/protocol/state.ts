@@ -28,28 +28,11 @@ export interface ProtocolConfig {
 
 export type Mode = 'unknown' | 'frames' | 'resp' | 'http' | 'peer' | 'closed';
 
-export interface ProtocolState {
+/** `initProtocol` describes the fields. These never change. */
+export interface ProtocolState extends ReturnType<typeof initProtocol> {
   readonly connection: number;
-  mode: Mode;
-  /** Whether a client frame has been consumed. HELLO is valid only before that. */
-  greeted: boolean;
-  /** FEATURE bits granted by HELLO. */
-  features: number;
-  /** With several groups: the one whose leader the client wants. 0: it knows no ring. */
-  home: number;
-  /** FLAG bits that those features add to each request. */
-  flags: number;
-  /** Bytes of a refused payload that are still to be skipped. */
-  skipBytes: number;
-  /** The start of a request that is not complete yet. */
   readonly tail: Gather;
-  /** Later input, which waits for a `resume` event. */
-  backlog: Uint8Array;
   readonly login: Login;
-  /** Not null: the client speaks Redis' protocol. */
-  resp: RespState | null;
-  /** Not null: the client speaks etcd's API, as gRPC or JSON. */
-  http: HttpState | null;
 }
 
 export type ProtocolEvent =
@@ -60,20 +43,29 @@ export type ProtocolEvent =
   /** There is credit again, a blocking RESP request has its reply, or a password its answer. */
   | { readonly kind: 'resume' };
 
-export function initProtocol(config: ProtocolConfig): ProtocolState {
+export function initProtocol(config: ProtocolConfig) {
   return {
     connection: config.connection,
-    mode: config.mode,
+    mode: config.mode as Mode,
+    /** Whether a client frame has been consumed. HELLO is valid only before that. */
     greeted: false,
+    /** FEATURE bits granted by HELLO. */
     features: 0,
+    /** With several groups: the one whose leader the client wants. 0: it knows no ring. */
     home: 0,
+    /** FLAG bits that those features add to each request. */
     flags: 0,
+    /** Bytes of a refused payload that are still to be skipped. */
     skipBytes: 0,
+    /** The start of a request that is not complete yet. */
     tail: newGather(),
-    backlog: NO_BYTES,
+    /** Later input, which waits for a `resume` event. */
+    backlog: NO_BYTES as Uint8Array,
     login: newLogin(config.connection),
-    resp: null,
-    http: null,
+    /** Not null: the client speaks Redis' protocol. */
+    resp: null as RespState | null,
+    /** Not null: the client speaks etcd's API, as gRPC or JSON. */
+    http: null as HttpState | null,
   };
 }
 

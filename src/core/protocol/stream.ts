@@ -9,15 +9,16 @@
  */
 
 import { assert } from '../../base/assert.ts';
+import { getU32BE } from '../../base/bytes.ts';
 import { pushCall } from './call.ts';
-import { isOversized, readFrameHeader, readPayload } from './frame.ts';
+import { readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
 import { pushAuth, pushChecked } from './native-rights.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
 import { type ProtocolOut, signLast } from './requests.ts';
 import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from './state.ts';
-import { FRAME_HEADER_BYTES, isCall, REQUEST, ROLE } from './wire.ts';
+import { FRAME_HEADER_BYTES, isCall, PAYLOAD_BYTES_MAX, REQUEST, ROLE } from './wire.ts';
 
 /** Returns the part of `bytes` that it may not parse yet. */
 export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8Array {
@@ -105,13 +106,8 @@ function wantedBytes(state: ProtocolState): number {
   if (state.mode === 'peer') {
     return used < PEER_HEADER_BYTES ? PEER_HEADER_BYTES : peerFrameBytes(bytes, 0);
   }
-  return used < FRAME_HEADER_BYTES
-    ? FRAME_HEADER_BYTES
-    : FRAME_HEADER_BYTES + payloadBytesOf(bytes);
+  return used < FRAME_HEADER_BYTES ? FRAME_HEADER_BYTES : FRAME_HEADER_BYTES + getU32BE(bytes, 8);
 }
-
-const payloadBytesOf = (bytes: Uint8Array): number =>
-  bytes[8]! * 0x100_0000 + ((bytes[9]! << 16) | (bytes[10]! << 8) | bytes[11]!);
 
 /**
  * Parses `out.frame` and returns its length, or 0 if it needs more bytes. The length of a refused
@@ -131,7 +127,7 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
     frame.seq = 0;
     return refuseAndClose(state, out);
   }
-  if (isOversized(frame.payloadBytes)) return refuseAndClose(state, out);
+  if (frame.payloadBytes > PAYLOAD_BYTES_MAX) return refuseAndClose(state, out);
   const verdict = readPayload(frame);
   if (verdict === 'MORE') return 0;
   frame.flags |= state.flags;

@@ -32,30 +32,20 @@ export const METRICS_BYTES = 32;
 export const OUTCOME_BYTES: readonly Outcome[] = ['not-applied', 'unknown', 'applied'];
 
 /** A result to write. Reused. `source` is the buffer that holds the value, not a copy. */
-export interface ReplyView {
-  seq: number;
-  /** The request's command and flags, which select the reply format. */
-  command: number;
-  flags: number;
-  status: number;
-  /** The revision after the command, or 0. */
-  revision: number;
-  /** The maximum age of a stale result. 0: linearizable. */
-  staleMs: number;
-  source: Uint8Array;
-  valueAt: number;
-  valueBytes: number;
-}
+export type ReplyView = ReturnType<typeof newReplyView>;
 
-export function newReplyView(): ReplyView {
+export function newReplyView() {
   return {
     seq: 0,
+    /** The request's command and flags, which select the reply format. */
     command: 0,
     flags: 0,
     status: 0,
+    /** The revision after the command, or 0. */
     revision: 0,
+    /** The maximum age of a stale result. 0: linearizable. */
     staleMs: 0,
-    source: new Uint8Array(0),
+    source: new Uint8Array(0) as Uint8Array,
     valueAt: 0,
     valueBytes: 0,
   };

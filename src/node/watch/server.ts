@@ -1,7 +1,6 @@
 /** What the commands of watches and client tracking ask of the node. */
 
 import type { Watching } from '../../core/protocol/resp/watching.ts';
-import { notificationClasses } from '../feeds/entries.ts';
 import { groupOf } from './scopes.ts';
 import type { WatchView } from './view.ts';
 
@@ -59,5 +58,4 @@ export const watchingServer = (getNode: () => WatchView): Watching => ({
     for (const watcher of own) watchers.remove(watcher);
     trackers.remove(connection);
   },
-  notifications: () => notificationClasses(getNode()),
 });

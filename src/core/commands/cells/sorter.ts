@@ -4,6 +4,7 @@
  */
 import { copyBytes, equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
+import { grown } from '../../../base/lists.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Span } from '../collection.ts';
@@ -54,11 +55,11 @@ export class Sorter {
     const used = this.#starts[this.count]!;
     this.#keys.charge(ROW_BYTES + bytes);
     if (this.count === this.scores.length) {
-      this.scores = holding(new Float64Array(2 * this.count), this.scores);
-      this.#starts = holding(new Int32Array(2 * this.count + 1), this.#starts);
+      this.scores = grown(this.scores, new Float64Array(2 * this.count));
+      this.#starts = grown(this.#starts, new Int32Array(2 * this.count + 1));
     }
     if (used + bytes > this.#bytes.length) {
-      this.#bytes = holding(new Uint8Array(2 * used + bytes), this.#bytes.subarray(0, used));
+      this.#bytes = grown(this.#bytes.subarray(0, used), new Uint8Array(2 * used + bytes));
     }
     copyBytes(this.#bytes, used, source, at, bytes);
     this.scores[this.count++] = score;
@@ -112,12 +113,4 @@ export class Sorter {
     this.#keys.spend(WORK.STEP * Math.min(one.bytes, other.bytes));
     return compareSpans(one, other);
   }
-}
-
-function holding<Numbers extends Float64Array | Int32Array | Uint8Array>(
-  larger: Numbers,
-  old: ArrayLike<number>,
-): Numbers {
-  larger.set(old);
-  return larger;
 }

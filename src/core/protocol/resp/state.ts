@@ -94,55 +94,15 @@ export interface Dropping {
   readonly id: number;
 }
 
-export interface RespState {
+/** `newRespState` describes the fields. These never change. */
+export interface RespState extends ReturnType<typeof newRespState> {
   readonly connection: number;
   readonly login: Login;
   readonly parser: Parser;
   readonly random: Prng;
-  isResp3: boolean;
-  database: number;
-  name: string;
-  libraryName: string;
-  libraryVersion: string;
-  /** It has sent an empty ECHO, with which `kv` opens a connection that has no login. */
-  isOfKv: boolean;
-  /** Only CLIENT LIST reads it. */
-  isNoEvict: boolean;
-  /** Its reads do not count as uses of their keys. */
-  isNoTouch: boolean;
-  /** A client of Redis Cluster has sent READONLY, while another node was the master. */
-  isAtReplica: boolean;
-  /** As CLIENT REPLY set it. */
-  replies: 'ON' | 'OFF' | 'SKIP';
-  /** The next four describe the last command. `tag` and `trace` go with its requests. */
-  isSilent: boolean;
-  lastCommand: number;
-  tag: number;
-  trace: Trace | null;
-  /**
-   * blocked: a request with BLOCKS or a change of subscriptions is unanswered, and input is buffered.
-   * answered: it has its reply, and the machine waits for a `resume` event.
-   */
-  flow: 'open' | 'blocked' | 'answered';
-  /** The command that CLIENT PAUSE holds. The flow is blocked until the pause ends. */
-  postponed: Arguments | null;
-  queue: Queue | null;
-  watch: Watch | null;
-  listing: Listing | null;
-  dropping: Dropping | null;
-  /** The flow stays blocked until the node has built this reply. */
-  longExec: LongExec | null;
-  /** The node keeps it current (pubsub.ts). */
-  subscriptions: Subscriptions | null;
-  /** What the request with BLOCKS waits for, until the node has routed it. Then the node's side of it. */
-  wait: Wait | null;
-  waiting: Waiting | null;
-  tracking: Tracking | null;
-  /** The slot after the commands that were open when REDIRECT first named this connection, if it has. */
-  redirectSlot: number | null;
 }
 
-export function newRespState(login: Login, now: number): RespState {
+export function newRespState(login: Login, now: number) {
   const { connection } = login;
   return {
     connection,
@@ -154,27 +114,42 @@ export function newRespState(login: Login, now: number): RespState {
     name: '',
     libraryName: '',
     libraryVersion: '',
+    /** It has sent an empty ECHO, with which `kv` opens a connection that has no login. */
     isOfKv: false,
+    /** Only CLIENT LIST reads it. */
     isNoEvict: false,
+    /** Its reads do not count as uses of their keys. */
     isNoTouch: false,
+    /** A client of Redis Cluster has sent READONLY, while another node was the master. */
     isAtReplica: false,
-    replies: 'ON',
+    /** As CLIENT REPLY set it. */
+    replies: 'ON' as 'ON' | 'OFF' | 'SKIP',
+    /** The next four describe the last command. `tag` and `trace` go with its requests. */
     isSilent: false,
     lastCommand: 0,
     tag: 0,
-    trace: null,
-    flow: 'open',
-    postponed: null,
-    queue: null,
-    watch: null,
-    listing: null,
-    dropping: null,
-    longExec: null,
-    subscriptions: null,
-    wait: null,
-    waiting: null,
-    tracking: null,
-    redirectSlot: null,
+    trace: null as Trace | null,
+    /**
+     * blocked: a request with BLOCKS or a change of subscriptions is unanswered, and input is buffered.
+     * answered: it has its reply, and the machine waits for a `resume` event.
+     */
+    flow: 'open' as 'open' | 'blocked' | 'answered',
+    /** The command that CLIENT PAUSE holds. The flow is blocked until the pause ends. */
+    postponed: null as Arguments | null,
+    queue: null as Queue | null,
+    watch: null as Watch | null,
+    listing: null as Listing | null,
+    dropping: null as Dropping | null,
+    /** The flow stays blocked until the node has built this reply. */
+    longExec: null as LongExec | null,
+    /** The node keeps it current (pubsub.ts). */
+    subscriptions: null as Subscriptions | null,
+    /** What the request with BLOCKS waits for, until the node has routed it. Then the node's side of it. */
+    wait: null as Wait | null,
+    waiting: null as Waiting | null,
+    tracking: null as Tracking | null,
+    /** The slot after the commands that were open when REDIRECT first named this connection, if it has. */
+    redirectSlot: null as number | null,
   };
 }
 

@@ -87,8 +87,6 @@ export interface Watching {
   dropCache(observer: Observer): void;
   /** Ends its watches and its tracking without a push. */
   leave(observer: Observer): void;
-  /** The classes of keyspace notifications, by this node's replica. */
-  notifications(): number;
 }
 
 /** For a protocol machine that runs without a node. */
@@ -103,5 +101,4 @@ export const NO_WATCHING: Watching = {
   noteScripts: () => () => {},
   dropCache: () => {},
   leave: () => {},
-  notifications: () => 0,
 };

@@ -68,7 +68,6 @@ function sectionsOf(
   const incomplete = status.incompleteness();
   const isCluster = clusterMode === 'on';
   const { Server, Memory, Persistence, CPU } = processFields(status.process());
-  const Modules = MODULE_LINES;
   return {
     Server: {
       redis_version: redisVersionAt(level || FEATURE_LEVEL_MAX),
@@ -119,7 +118,7 @@ function sectionsOf(
     Stats: statsOf(status, counts),
     Replication: replicationFields(server),
     ...(CPU === undefined ? {} : { CPU }),
-    ...(Modules.length === 0 ? {} : { Modules }),
+    Modules: MODULE_LINES,
     Commandstats: commandsOf(counts),
     Errorstats: Object.fromEntries(
       [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),

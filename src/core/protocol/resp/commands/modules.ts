@@ -24,15 +24,13 @@ export const MODULE_LINES = MODULES.map(
     `module:name=${name},ver=${VERSION},api=1,filters=0,usedby=[],using=[],options=[]\r\n`,
 );
 
-export const moduleList: Answer = () => {
-  return (out) => {
-    out.array(MODULES.length);
-    for (const { name } of MODULES) {
-      out.map(4);
-      for (const text of ['name', name, 'ver']) out.string(text);
-      out.integer(VERSION);
-      for (const text of ['path', '', 'args']) out.string(text);
-      out.array(0);
-    }
-  };
+export const moduleList: Answer = () => (out) => {
+  out.array(MODULES.length);
+  for (const { name } of MODULES) {
+    out.map(4);
+    for (const text of ['name', name, 'ver']) out.string(text);
+    out.integer(VERSION);
+    for (const text of ['path', '', 'args']) out.string(text);
+    out.array(0);
+  }
 };

@@ -20,7 +20,7 @@ const stage = stageOfTest();
 afterEach(() => void vi.useRealTimers());
 
 async function boot(count: number): Promise<void> {
-  await stage.boot(count, { hasUsualPorts: true });
+  await stage.boot(count, { hasUsualPorts: true, knobs: { raisesLevel: true } });
   // The nodes share one thread, so a request could time out while the others replay their logs.
   await stage.settle();
   await until(async () => (await fetch(stage.url('/readyz'))).ok);

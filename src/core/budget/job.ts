@@ -1,6 +1,6 @@
 /**
  * Work that can pause. A job counts its work on a meter, and has `if (meter.isDue) yield;` in each
- * loop. Whoever runs it may resume it in a later turn, or drop it.
+ * loop. Its caller may resume it in a later turn, or drop it.
  */
 export type Job<Result = void> = Generator<void, Result, void>;
 

@@ -4,8 +4,8 @@
  */
 import { align8, concatBytes, getU64, isSafeU64 } from '../../base/bytes.ts';
 import type { LogIndex, NodeId, Term } from '../../base/units.ts';
+import { encodeFields } from '../body-fields.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
-import { encodeFields } from '../forward/fields.ts';
 import { allMembers, decodeConfiguration, encodeConfiguration } from '../members.ts';
 import { GROUPS_MAX } from '../settings.ts';
 import { areSpreadPrefixes } from '../spread-prefixes.ts';

@@ -14,8 +14,8 @@
  * their own (direct/tickets.ts).
  */
 
+import { encodeFields, FieldReader } from '../../core/body-fields.ts';
 import { FORWARD_TYPE, STREAMS_PER_BOOT } from '../../core/forward/codec.ts';
-import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { CommonView } from '../common.ts';
 import { isLeading } from '../group.ts';

@@ -8,7 +8,7 @@
  */
 
 import { concatBytes } from '../../base/bytes.ts';
-import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
+import { encodeFields, FieldReader } from '../../core/body-fields.ts';
 import { isJoint, sameMember } from '../../core/members.ts';
 import { CHANNEL, type MessageHead } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';

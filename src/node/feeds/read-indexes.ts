@@ -11,8 +11,8 @@
  */
 
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { encodeFields, FieldReader } from '../../core/body-fields.ts';
 import { FORWARD_TYPE } from '../../core/forward/codec.ts';
-import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { isConfirmedWith } from '../../core/raft/reads.ts';
 import type { Member } from '../../core/types.ts';

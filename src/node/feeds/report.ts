@@ -3,6 +3,7 @@
  */
 
 import { getU32, getU64 } from '../../base/bytes.ts';
+import { encodeFields, type Field, FieldReader } from '../../core/body-fields.ts';
 import {
   COMMAND_FLAG,
   LABEL_BYTES,
@@ -13,7 +14,6 @@ import {
 import type { Published } from '../../core/engine/messages.ts';
 import { NOTIFICATIONS_LOST } from '../../core/engine/notifier.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
-import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION } from '../../core/types.ts';
 

@@ -1,5 +1,5 @@
 /** The side of a replica: answers PULL from its journal. */
-import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
+import { encodeFields, FieldReader } from '../../core/body-fields.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';

@@ -5,8 +5,9 @@
  * A leader answers only once it has applied an entry of a later term than the stream's. If its
  * results are complete, the batch's other writes will never run (outcomes.ts, rule 2).
  */
+
+import { encodeFields, type Field, FieldReader } from '../../core/body-fields.ts';
 import { FORWARD_TYPE, readReplyRow } from '../../core/forward/codec.ts';
-import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';

@@ -6,10 +6,10 @@
  * If many watchers wait, one shared pass first finds the revisions that each needs (remote-search.ts).
  */
 
+import { encodeFields, FieldReader } from '../../core/body-fields.ts';
 import { Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import { send } from '../feeds/pull.ts';

@@ -1,6 +1,7 @@
 /** Asks a group's leader for the events of some keys, one page at a time. backfill.ts answers. */
+
+import { encodeFields, FieldReader } from '../../core/body-fields.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { send } from '../feeds/pull.ts';
 import { FEED_TYPE } from '../feeds/report.ts';

@@ -1,5 +1,5 @@
 /** A message body as a row of fields: little-endian u64 numbers, and bytes behind their length. */
-import { getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
+import { getU64, isSafeU64, putU64 } from '../base/bytes.ts';
 
 export type Field = number | Uint8Array;
 

@@ -4,6 +4,7 @@
  * Some conditions in src/node have no mutant, because no client gets a wrong reply without them:
  *
  * - A permit need not ask for a transfer, because the lease ends with it, and a sole voter makes none.
+ * - A permit need not ask whether read leases are on, because without them the leader keeps no renewals.
  * - The lease's own wall offset differs by at most 5 ms, which the lease's margin covers.
  * - A step need not withdraw the permit for another role, configuration or stamp. The same turn
  *   replaces it, and a commit withdraws it.
@@ -79,11 +80,6 @@ export const DIRECT_READ_MUTANTS: readonly Mutant[] = [
     file: PERMIT,
     find: 'direct.isOnlyVoter = hasQuorum',
     replace: 'direct.isOnlyVoter ||= hasQuorum',
-  }),
-  mutant('DIRECT12', 'a permit rests on a lease although read leases are off', {
-    file: PERMIT,
-    find: 'usesLeases(group) ? newestRenewal',
-    replace: 'true ? newestRenewal',
   }),
   mutant('DIRECT13', 'a permit under a long lease lasts for more than 500 ms', {
     file: PERMIT,

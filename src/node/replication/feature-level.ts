@@ -79,8 +79,8 @@ export function loggedLevel(group: Group): number {
 }
 
 /** Whether the replica has applied a level at which this node serves. */
-export const isServed = ({ config }: Pick<LevelView, 'config'>, group: Group): boolean =>
-  levelOf(group) >= config.levelMin;
+export const isServed = ({ config }: Pick<LevelView, 'config'>, { store }: Group): boolean =>
+  store.settings !== null && store.settings.featureLevel >= config.levelMin;
 
 /** Null: the member has sent no frame since this node started. */
 export function levelKnownBy(node: LevelView, member: Member): number | null {

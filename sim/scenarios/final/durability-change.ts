@@ -12,6 +12,7 @@ import { isCommitHeld } from '../../../src/core/raft/commit.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { DURABILITIES, encodeChanges } from '../../../src/core/settings.ts';
 import { type Durability, OPERATION } from '../../../src/core/types.ts';
+import type { Group } from '../../../src/node/group.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -23,17 +24,29 @@ const VALUE_BYTES = 4_200;
 const WRITTEN = { ms: 1_000 };
 
 export function durabilityChange(scenario: Scenario, stream: Stream): void {
-  const before = scenario.leaderState()?.durability;
+  const before = leadingReplica(scenario)?.store.settings?.durability;
   if (before === undefined) return;
   change(scenario, 'unsafe', () =>
     scenario.cluster.running().every(({ state }) => state.wal?.durability === 'unsafe'),
   );
   loseUnsyncedEntries(scenario, stream.pick(scenario.world.nodes));
-  change(scenario, before, () => {
-    const leader = scenario.leaderState();
-    return leader?.durability === before && isCommitHeld(leader);
-  });
+  change(scenario, before, () => isPromised(scenario, before));
   scenario.powerCycle(scenario.world.nodes);
+}
+
+function leadingReplica(scenario: Scenario): Group | null {
+  const leader = scenario.leader();
+  return leader === null ? null : scenario.replica(leader);
+}
+
+/** A new leader syncs its log whatever the setting is, until it has applied its first entry. */
+function isPromised(scenario: Scenario, durability: Durability): boolean {
+  const replica = leadingReplica(scenario);
+  if (replica === null) return false;
+  const { raft, store } = replica;
+  const isCurrent = store.appliedIndex >= raft.leading!.noopIndex;
+  const isSet = isCurrent && store.settings?.durability === durability;
+  return isSet && raft.durability === durability && isCommitHeld(raft);
 }
 
 /**

@@ -38,7 +38,8 @@ export function servePubSub(node: PubsubView): void {
   if (pubsub.remotes.byNode.size > 0 && !hasEnded(node)) pubsub.remotes.step(node);
   if (isIdle(pubsub) || hasEnded(node)) {
     if (pubsub.published.length > 0) clearList(pubsub.published);
-    node.usesPubSub = !isPubSubUnused(pubsub);
+    // A paused entry that began while somebody listened goes on collecting messages.
+    node.usesPubSub = node.pausedJob !== null || !isPubSubUnused(pubsub);
     return;
   }
   const { subscribers, changes, fanOut, outgoing, countSender } = pubsub;

@@ -2,6 +2,7 @@ import { EXIT, type ExitStatus } from '../base/exit.ts';
 import { AccessError } from '../client/access.ts';
 import { exitOnClosedStdout } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
+import { accountOf } from './account.ts';
 
 /** Ends a transfer of keys. The message names the cause and what to do. */
 export class TransferFailure extends Error {
@@ -39,14 +40,21 @@ export function unlessRefused(error: unknown): null {
   return null;
 }
 
-/** Runs a command that returns its exit status, and prints its failure. */
+/** Throws if the run has a gap that no flag accepts. `effect` is a sentence on what the tool has therefore not done. */
+export function demandWhole(progress: Progress, effect?: string): void {
+  const verdict = accountOf(progress).verdict(effect);
+  if (verdict !== null) throw new TransferFailure(EXIT.ERROR, verdict);
+}
+
+/** Runs a command, and prints its failure. Unless it returns a status other than 0, its account decides. */
 export async function runTransfer(
-  run: (progress: Progress) => Promise<number>,
+  run: (progress: Progress) => Promise<number | undefined>,
   progress = new Progress(),
 ): Promise<void> {
   exitOnClosedStdout(EXIT.ERROR);
   try {
-    process.exitCode = await run(progress);
+    process.exitCode = (await run(progress)) ?? EXIT.OK;
+    if (process.exitCode === EXIT.OK) demandWhole(progress);
   } catch (error) {
     progress.erase();
     if (!(error instanceof TransferFailure)) throw error;

@@ -4,6 +4,7 @@ import type { Ask, Server, Talk, Voice } from '../core/features/talk.ts';
 import type { RespReply, Word } from '../core/protocol/resp/client.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { printable, shellWord } from '../terminal/quoting.ts';
+import { accountOf } from './account.ts';
 import type { ClusterConnection } from './connection.ts';
 import { demand } from './follow/scan.ts';
 
@@ -37,6 +38,7 @@ export const serverOf = (connection: ClusterConnection): Server => ({
 
 export const voiceOf = (progress: Progress): Voice => ({
   say: (line) => progress.say(line),
+  miss: (gap) => accountOf(progress).miss(gap),
   printable,
   shellWord,
   countText,

@@ -22,10 +22,17 @@ import type { Ask, KeyRing, Question, Server, Talk, Voice, Words } from './talk.
  */
 export const STAGES = ['before-keys', 'beside-keys', 'in-keys'] as const;
 
+/** A plain import from a server, following one, and reading its files. */
+export type RedisPath = 'copy' | 'follow' | 'file';
+
 export interface Holding {
   /** What messages call it, in the plural. */
   readonly name: string;
   readonly stage: (typeof STAGES)[number];
+  /** Whether it is keys, their elements or indexes. A copy without those has a gap, whatever its path promises. */
+  readonly isData: boolean;
+  /** The imports from Redis that carry it, or null if Redis has no such thing. */
+  readonly fromRedis: readonly RedisPath[] | null;
   /** Adds one group to `before`, the count of the earlier groups. Copies in several groups count once. */
   count(state: StoreState, before: number): number;
   /** What it adds to a group's count of keys in the manifest of a backup. */

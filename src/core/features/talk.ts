@@ -6,6 +6,7 @@
  * code with the result (src/transfer/talk.ts). So `yield*` stands where a tool would have `await`.
  */
 import { latin1 } from '../commands/arguments.ts';
+import type { Gap } from './gap.ts';
 
 export type Talk<Result = void> = Generator<object, Result, unknown>;
 
@@ -40,6 +41,8 @@ export interface Server {
 /** How a tool speaks to its user. */
 export interface Voice {
   say(line: string): void;
+  /** Reports something that the result lacks, so that the tool does not end with status 0. */
+  miss(gap: Gap): void;
   /** Returns bytes in a form that is safe for a terminal. */
   readonly printable: (bytes: Uint8Array) => string;
   /** Quotes a word for a shell, if it needs that. */

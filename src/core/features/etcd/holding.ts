@@ -106,6 +106,8 @@ const STANDBY_NOTE =
 export const ETCD_KEYS: Holding = {
   name: "etcd's keys",
   stage: 'beside-keys',
+  isData: true,
+  fromRedis: null,
   count: (state, before) => before + (etcdOf(state)?.keys ?? 0),
   keysIn: (head) => head.etcdKeys,
   restore: {

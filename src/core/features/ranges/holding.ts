@@ -58,6 +58,8 @@ function mirrored(state: StoreState, { groups }: Standby): Mirrored {
 export const RANGE_INDEXES: Holding = {
   name: 'indexes',
   stage: 'before-keys',
+  isData: true,
+  fromRedis: null,
   count: (state, before) => Math.max(before, declaredIn(state).length),
   restore: {
     whole: (target) => ({

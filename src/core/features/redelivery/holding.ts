@@ -191,6 +191,8 @@ class MirroredPops implements Mirrored {
 export const HELD_POPS: Holding = {
   name: 'popped elements',
   stage: 'in-keys',
+  isData: true,
+  fromRedis: null,
   count: (state, before) => before + heldElements(state),
   restore: { settle: returnAll },
   standby: { mirror: (state, standby) => new MirroredPops(state, standby) },

@@ -71,6 +71,8 @@ function mirror(state: StoreState, { groups, sources }: Standby): Mirrored {
 export const LOADED_SCRIPTS: Holding = {
   name: 'loaded scripts',
   stage: 'before-keys',
+  isData: false,
+  fromRedis: [],
   count: (state, before) => Math.max(before, scriptsOf(state).length),
   restore: {
     whole: (target) => ({

@@ -197,6 +197,8 @@ function spooledCatalogOf(group: SpooledGroup): SearchCatalog {
 export const SEARCH_DECLARATIONS: Holding = {
   name: 'search indexes',
   stage: 'before-keys',
+  isData: true,
+  fromRedis: ['copy', 'follow'],
   count: (state, before) => before + catalogOf(state).indexes.length,
   restore: { reserve, whole: restorer, afterSomeKeys: noteMissing },
   standby: {

@@ -67,6 +67,8 @@ function* writeToRdb(group: SpooledGroup, file: RdbTarget): Job {
 export const LIBRARIES: Holding = {
   name: 'functions',
   stage: 'before-keys',
+  isData: false,
+  fromRedis: ['follow', 'file'],
   count: (state, before) => before + librariesOf(state).length,
   restore: {
     whole: (target) => ({

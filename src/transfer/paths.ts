@@ -1,0 +1,63 @@
+/**
+ * What each path of a copy promises to carry (ADR 0073). The rows of the holdings come from the list of
+ * features. docs/reference/copies.md shows this table.
+ */
+import type { CommonPart, SourcePart } from '../core/features/gap.ts';
+import type { Holding, RedisPath } from '../core/features/holding.ts';
+
+/**
+ *   carried   The copy has the part. Whatever of it is missing is a gap.
+ *   gap       The path cannot carry the part, so a source that has it makes a gap.
+ *   ended     Leases end with their cluster, so their keys count as expired.
+ *   apart     The part is not data, and the target keeps its own.
+ *   none      No source of this path has the part.
+ */
+export type Carriage = 'carried' | 'gap' | 'ended' | 'apart' | 'none';
+
+export interface Path {
+  readonly title: string;
+  /** Every path carries databases and keys. Any other part that is not named here is `none`. */
+  readonly common: Partial<Record<CommonPart, Carriage>>;
+  holding(holding: Holding): Carriage;
+}
+
+const carriedIf = (isCarried: unknown, { isData }: Holding): Carriage =>
+  isCarried ? 'carried' : isData ? 'gap' : 'apart';
+
+const ofCluster = (title: string, leased: Carriage): Path => ({
+  title,
+  common: { 'leased keys': leased, users: 'carried', settings: 'carried' },
+  holding: () => 'carried',
+});
+
+const ofKeys = (title: string, leased: Carriage, holding: Path['holding']): Path => ({
+  title,
+  common: { 'leased keys': leased, users: 'apart', settings: 'apart' },
+  holding,
+});
+
+const ofRedis = (title: string, path: RedisPath, masters: Carriage): Path => ({
+  title,
+  common: { masters, 'module data': 'gap', users: 'apart', settings: 'apart' },
+  holding: (it) => (it.fromRedis === null ? 'none' : carriedIf(it.fromRedis.includes(path), it)),
+});
+
+export const PATHS = {
+  restore: ofCluster('backup and restore', 'ended'),
+  undo: ofKeys('undo, restore of some keys', 'ended', (it) =>
+    it.restore.afterSomeKeys || it.stage !== 'before-keys' ? 'carried' : 'apart',
+  ),
+  switchOver: ofCluster('switch-over, going back', 'carried'),
+  promotion: ofCluster('promotion', 'ended'),
+  lines: ofKeys('JSON lines', 'gap', (it) => carriedIf(it.lines?.write ?? it.lines?.additions, it)),
+  csv: ofKeys('CSV', 'gap', (it) => carriedIf(false, it)),
+  rdb: ofKeys('export as RDB', 'gap', (it) => carriedIf(it.rdb?.write ?? it.rdb?.additions, it)),
+  redisCopy: ofRedis('import from Redis', 'copy', 'carried'),
+  redisFollow: ofRedis('following Redis', 'follow', 'carried'),
+  redisFile: ofRedis('import of RDB or AOF', 'file', 'none'),
+} satisfies Record<string, Path>;
+
+export function carriageOf(path: Path, part: SourcePart): Carriage {
+  if (part === 'databases' || part === 'keys') return 'carried';
+  return typeof part === 'string' ? (path.common[part] ?? 'none') : path.holding(part as Holding);
+}

@@ -318,11 +318,17 @@ export function checkReads({ raft, out }: Step, before: Mirror, asked: number | 
   const known = before.reads.length + (asked === null ? 0 : 1);
   const accounted = out.readsRefused.length + out.readsSafe.length + waiting.length;
   if (accounted !== known) violate('liveness', 'a read is answered that was never requested');
+  if (out.readsSafe.length > 0 && raft.leading === null && isStillVoter(raft))
+    violate('linearizable', 'a deposed leader confirms a read');
   for (const { id, index } of out.readsSafe) {
     const round = before.reads.find((read) => read.id === id)?.round ?? raft.leading?.round ?? 0;
     checkConfirmed(raft, index, round);
   }
 }
+
+/** A leader that has been removed may confirm its last reads in the step in which it resigns. */
+const isStillVoter = ({ configurations, config }: RaftState): boolean =>
+  configurations.at(-1)!.configuration.voters.some((voter) => sameMember(voter, config.self));
 
 const isAnswered = (raft: RaftState, round: number): boolean =>
   round <= raft.leading!.leasedRound ||

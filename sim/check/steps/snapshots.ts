@@ -90,6 +90,9 @@ export function checkInstalled(step: Step, installed: Installed, before: Mirror)
   if (raft.commitIndex !== meta.index || raft.appliedIndex !== meta.index) {
     violate('index-order', `a snapshot to ${meta.index}, and ${raft.appliedIndex} is applied`);
   }
+  if (raft.log.baseIndex !== meta.index || raft.log.baseTerm !== meta.term) {
+    violate('log-matching', `the log does not continue from the snapshot of ${meta.index}`);
+  }
   const base = raft.configurations[0]!;
   if (base.index !== meta.index || base.configuration !== meta.configuration) {
     violate('leader-completeness', 'the configuration of a snapshot is not in force');

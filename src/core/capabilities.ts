@@ -196,6 +196,8 @@ const FIRST_LEVELS = {
   fullerScripts: 8,
   /** The raise to this level sets `outage-reply` to `loading`, as a new cluster has it. */
   loadingAfterRaise: 8,
+  /** JSON.MERGE, JSON.MSET, and indexes beyond the ends of a JSON array act as in Redis. */
+  jsonAsInRedis: 8,
 };
 
 /** The first feature level that has each capability. */

@@ -68,6 +68,7 @@ function keySpaceOf(draft: Draft, changes: Changes): KeySpace {
     sourceCollection: collection,
     anyKey: (args: Arguments, word: number) => args.text(word),
     remove: (key: string) => changes.set(key, null),
+    level: draft.level,
     isDue: false,
     charge: () => true,
     spend() {},

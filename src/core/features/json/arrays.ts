@@ -52,7 +52,7 @@ export const arrlen = jsonCommand((call) => {
   });
 });
 
-/** The search ends before `stop`. A `stop` of 0 is the array's end. */
+/** The search ends before `stop`. A `stop` of 0 is the array's end, and a start beyond it is its last element. */
 export const arrindex = jsonCommand(function* (call) {
   const { out, meter } = call;
   call.allowWords(6);
@@ -62,7 +62,8 @@ export const arrindex = jsonCommand(function* (call) {
   yield* readMatches(call, target, 'none', function* (tree, array) {
     const count = tree.count(array);
     const end = stop > 0 ? Math.min(stop, count) : count + stop;
-    let index = start < 0 ? Math.max(0, count + start) : start;
+    const first = call.isAsInRedis ? Math.min(start, count - 1) : start;
+    let index = first < 0 ? Math.max(0, count + first) : first;
     for (let node = tree.element(array, index); index < end; node = tree.next(array, node)) {
       if (yield* areEqual({ tree, node }, sought)) return out.integer(index);
       index++;
@@ -92,7 +93,9 @@ export const arrtrim = jsonCommand((call) => {
   const [start, stop] = [call.integer(3), call.integer(4)];
   return changeMatches(call, arraysAt(call), (tree, array, edits) => {
     const count = tree.count(array);
-    const { from, to } = rankRange(start, stop, count);
+    // Unlike in LTRIM, a stop before the start of the array means its first element.
+    const last = call.isAsInRedis ? Math.max(stop, -count) : stop;
+    const { from, to } = rankRange(start, last, count);
     const remove = (first: number, end: number): void => {
       if (first < end) edits.remove(tree.element(array, first), tree.element(array, end - 1));
     };

@@ -3,6 +3,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { type Meter, meterOf } from '../../budget/meter.ts';
 import { refusalOf, refuse } from '../../budget/refusal.ts';
+import { SINCE } from '../../capabilities.ts';
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -12,8 +13,9 @@ import { JSON_DOCUMENT, storeText, textOf } from './document.ts';
 import type { Edits } from './edits.ts';
 import { PATH_BYTES_MAX } from './limits.ts';
 import { type Parsed, parse } from './parse.ts';
-import { type JsonPath, LEGACY_ROOT, PATH_BYTE_WORK, parsePath } from './path.ts';
-import { type JsonTree, treeOf } from './tree.ts';
+import { type JsonPath, LEGACY_ROOT, PATH_BYTE_WORK, parsePath, type Step } from './path.ts';
+import { select } from './select.ts';
+import { type JsonTree, type Node, treeOf } from './tree.ts';
 
 /** Redis' JSON commands do not say WRONGTYPE. */
 export const OTHER_TYPE = 'Existing key has wrong Redis type';
@@ -35,6 +37,11 @@ export class JsonCall {
     this.keys = keys;
     this.out = out;
     this.meter = meterOf(keys);
+  }
+
+  /** Lower feature levels differ from Redis in a few edge cases, and replay so. */
+  get isAsInRedis(): boolean {
+    return this.keys.level >= SINCE.jsonAsInRedis;
   }
 
   /** It may be missing. */
@@ -70,6 +77,10 @@ export class JsonCall {
 
   tree(document: Collection): Job<JsonTree> {
     return treeOf(textOf(document), this.meter);
+  }
+
+  select(tree: JsonTree, steps: readonly Step[]): Job<Node[]> {
+    return select(tree, steps, this.isAsInRedis);
   }
 
   /** It must be the command's last step, because a later refusal would not undo it. */

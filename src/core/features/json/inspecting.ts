@@ -8,7 +8,6 @@ import { textOf } from './document.ts';
 import { readMatches, type Target } from './matches.ts';
 import { readNumber } from './numbers.ts';
 import { REPLIED_NUMBER_WORK, replyNumber } from './scalars.ts';
-import { select } from './select.ts';
 import { type JsonTree, NO_NODE, type Node } from './tree.ts';
 
 function targetOf(call: JsonCall, kind: Target['kind']): Target {
@@ -74,7 +73,7 @@ export const debugMemory = jsonCommand(function* (call) {
   if (!document.exists) return path.isLegacy ? out.integer(0) : out.array(0);
   if (path.isLegacy && path.steps.length === 0) return out.integer(textOf(document).bytes);
   const tree = yield* call.tree(document);
-  const nodes = yield* select(tree, path.steps);
+  const nodes = yield* call.select(tree, path.steps);
   if (path.isLegacy) return out.integer(tree.text(nodes[0] ?? refuse(noSuchPath(path.full))).bytes);
   out.array(nodes.length);
   for (const node of nodes) {

@@ -55,7 +55,7 @@ test.each([
   ['$', `[${DOCUMENT}]`], ['$..a', '[1,"x"]'], ['..a', '1'], ['o.a', '"x"'], ['["o"].a', '"x"'], ['.l[-1]', '3'],
   ['$.no', '[]'], ['.no', "-ERR Path '$.no' does not exist"], ['$.o.*', '["x",[]]'], ["$['a', 'f']", '[1,2.5]'],
   ['$.["\\u0061"]', '[1]'], ['$.l[1:]', '[2,3]'], ['$.l[::2]', '[1,3]'], ['$.l[::-1]', '[3,2,1]'], ['$.l[-9:-1]', '[1,2]'],
-  ['$.l[2,0]', '[3,1]'], ['$.l[9,-9]', '[]'], ['$.l[?(@>1&&@!=3)]', '[2]'], ['$.l[?@ > $.a]', '[2,3]'],
+  ['$.l[2,0]', '[3,1]'], ['$.l[9,-9]', '[1]'], ['$.l[?(@>1&&@!=3)]', '[2]'], ['$.l[?@ > $.a]', '[2,3]'],
   ['$.l[?(!(@==1.0 || @>=3))]', '[2]'], ['$..[?(@.a=="x")].l', '[[]]'], ['$[?(@.l)].a', '["x"]'], ['$[?(@==null)]', '[null]'],
   ['$[?(@>"h")]', '["hé"]'], ['$[?(@=~"(?i)^H.$")]', '["hé"]'], ['$[?(@==$.l)]', '[[1,2,3]]'],
   ['$.l[', "-ERR invalid JSONPath '$.l[' at offset 4: expected a name, an index or a filter"],
@@ -86,7 +86,8 @@ test.each([
   ['{}', 'SET d $..a 1', '-ERR wrong static path: a new value needs a path to one place'],
   ['{}', 'SET e $.a 1', '-ERR new objects must be created at the root'],
   ['{}', 'SET d $ 1 FPHA FP32', '-ERR the option FPHA of JSON.SET is not supported'],
-  ['{}', 'MSET d $.a {} d $.a.b 1', '+OK', '{"a":{"b":1}}'],
+  ['{"a":[1,{"b":2}]}', 'MSET d $.a[0] [7,8] d $..b 3 d $.a[1].c 4', '+OK', '{"a":[[7,8],{"b":3,"c":4}]}'],
+  ['{"a":{"b":1}}', 'MSET d $.a [0] d $.a.b 2 d $.a.c 3', '+OK', '{"a":[0]}'],
   ['{}', 'MSET d $.a 1 e $.a 1', '-ERR new objects must be created at the root'],
   ['{"a":1,"b":{"c":1},"e":2}', 'MERGE d $ {"e":null,"a":null,"b":{"d":[null]},"m":{"x":null}}', '+OK', '{"b":{"c":1,"d":[null]},"m":{}}'],
   ['{"a":1}', 'MERGE d $ {"a":null,"b":2}', '+OK', '{"b":2}'],
@@ -123,6 +124,28 @@ test.each([
   const replica = holding(before);
   expect(send(replica, `JSON.${command}`)).toBe(expected);
   expect(get(replica, 'd')).toBe(after);
+});
+
+// biome-ignore format: a table
+test.each([
+  ['{}', 'MERGE d $.a {"b":null}', '+OK {"a":{}}', '+OK {"a":{"b":null}}'],
+  ['{"a":1}', 'MERGE d $.a {"b":null}', '+OK {"a":{}}', '+OK {"a":{}}'],
+  ['[0,1,2]', 'ARRTRIM d . 0 -9', ':0 []', ':1 [0]'],
+  ['[0,1,2]', 'ARRTRIM d . 1 -9', ':0 []', ':0 []'],
+  ['[]', 'ARRTRIM d . 0 -9', ':0 []', ':0 []'],
+  ['[0,1]', 'ARRINDEX d . 1 9', ':-1 [0,1]', ':1 [0,1]'],
+  ['[0,1]', 'DEL d $[-3]', ':0 [0,1]', ':1 [1]'],
+  ['[]', 'DEL d $[-3]', ':0 []', ':0 []'],
+  ['{}', 'MSET d $.a {} d $.a.b 1', '+OK {"a":{"b":1}}', '+OK {"a":{}}'],
+  ['{}', 'MSET d $.a 1 d $.a 2', '+OK {"a":2}', '+OK {"a":1}'],
+  ['{}', 'MSET d $.a.b 1', '$-1 {}', '+OK {}'],
+  ['{}', 'MSET e $ {} e $.a 1', '+OK {}', '-ERR new objects must be created at the root {}'],
+])('on %s, JSON.%s gives %s at level 7, and %s as in Redis', (before, command, ...outcomes) => {
+  const outcomeAt = (featureLevel: number): string => {
+    const replica = holding(before, Replica.formed({ featureLevel }));
+    return `${send(replica, `JSON.${command}`)} ${get(replica, 'd')}`;
+  };
+  expect([7, 8].map(outcomeAt)).toEqual(outcomes);
 });
 
 test('RESP3 gets numbers, and one more array around kinds', () => {

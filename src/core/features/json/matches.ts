@@ -11,7 +11,6 @@ import { refuse } from '../../budget/refusal.ts';
 import { type JsonCall, NO_SUCH_KEY, noSuchPath } from './call.ts';
 import { Edits } from './edits.ts';
 import type { JsonPath } from './path.ts';
-import { select } from './select.ts';
 import type { JsonTree, Kind, Node } from './tree.ts';
 
 /** Writes the reply for one match. */
@@ -48,7 +47,7 @@ export function* readMatches(
     return isNull ? out.null() : refuse(NO_SUCH_KEY);
   }
   const tree = yield* call.tree(document);
-  const nodes = yield* select(tree, path.steps);
+  const nodes = yield* call.select(tree, path.steps);
   const edits = new Edits(tree);
   if (!path.isLegacy) return yield* visitAll(call, { tree, nodes, edits }, kind, visit);
   const [first] = nodes;
@@ -67,7 +66,7 @@ export function* changeMatches(call: JsonCall, target: Target, visit: Visit, add
   const document = call.document();
   if (!document.exists) refuse(NO_SUCH_KEY);
   const tree = yield* call.tree(document);
-  const nodes = yield* select(tree, target.path.steps);
+  const nodes = yield* call.select(tree, target.path.steps);
   const edits = new Edits(tree, addedDepth);
   if (target.path.isLegacy) {
     const { mark } = out;

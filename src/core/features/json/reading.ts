@@ -9,7 +9,6 @@ import { type JsonCall, jsonCommand, noSuchPath, OTHER_TYPE } from './call.ts';
 import { JSON_DOCUMENT, textOf } from './document.ts';
 import { COMPACT, Layout } from './layout.ts';
 import { type JsonPath, LEGACY_ROOT, rootPathOf } from './path.ts';
-import { select } from './select.ts';
 import { quoted } from './text.ts';
 import type { JsonTree, Node } from './tree.ts';
 
@@ -72,7 +71,7 @@ const getPaths = jsonCommand(function* (call) {
       yield* layout.write(spanOfText(quoted(path.given)));
       yield* layout.write(COLON);
     }
-    const nodes = yield* select(tree, path.steps);
+    const nodes = yield* call.select(tree, path.steps);
     if (isLegacy) yield* layout.write(tree.text(nodes[0] ?? refuse(noSuchPath(path.full))));
     else yield* writeArray(layout, tree, nodes);
   }
@@ -104,7 +103,7 @@ export const mget = jsonCommand(function* (call) {
     else if (steps.length === 0) out.bracketed(textOf(document));
     else {
       const tree = yield* call.tree(document);
-      const nodes = yield* select(tree, steps);
+      const nodes = yield* call.select(tree, steps);
       const { mark } = out;
       if (!isLegacy) {
         yield* writeArray(layout, tree, nodes);

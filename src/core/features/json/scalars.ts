@@ -14,7 +14,6 @@ import {
   numberText,
   readNumber,
 } from './numbers.ts';
-import { select } from './select.ts';
 import { QUOTE, unquoted } from './text.ts';
 import { ROOT, treeOf } from './tree.ts';
 
@@ -38,7 +37,7 @@ export const calculate = (arithmetic: Arithmetic) =>
     const document = call.document();
     if (!document.exists) refuse(NO_SUCH_KEY);
     const tree = yield* call.tree(document);
-    const nodes = yield* select(tree, path.steps);
+    const nodes = yield* call.select(tree, path.steps);
     const edits = new Edits(tree);
     const texts: string[] = [];
     if (out.isResp3) out.array(nodes.length);

@@ -11,9 +11,12 @@ import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';
 const TOO_MANY = `ERR the path matches more than ${MATCHES_MAX} values`;
 const TEST_WORK = 4 * WORK.CELL;
 
-/** Returns the matches, or refuses. A node may be among them more than once. */
-export const select = (tree: JsonTree, steps: readonly Step[]): Job<Node[]> =>
-  new Selection(tree).follow(ROOT, steps);
+/**
+ * Returns the matches, or refuses. A node may be among them more than once. With `clamps`, an index
+ * before an array's start means its first element, as in Redis.
+ */
+export const select = (tree: JsonTree, steps: readonly Step[], clamps = false): Job<Node[]> =>
+  new Selection(tree, clamps).follow(ROOT, steps);
 
 function add(matches: Node[], node: Node): void {
   if (node !== NO_NODE && matches.push(node) > MATCHES_MAX) refuse(TOO_MANY);
@@ -21,11 +24,13 @@ function add(matches: Node[], node: Node): void {
 
 class Selection {
   readonly #tree: JsonTree;
+  readonly #clamps: boolean;
   #literals: Map<Operand, JsonTree> | null = null;
   /** The compiled pattern of each comparison with a literal. */
   #patterns: Map<Comparison, Pattern> | null = null;
 
-  constructor(tree: JsonTree) {
+  constructor(tree: JsonTree, clamps: boolean) {
+    this.#clamps = clamps;
     this.#tree = tree;
   }
 
@@ -63,7 +68,8 @@ class Selection {
   }
 
   #element(array: Node, index: number): Node {
-    return this.#tree.element(array, index < 0 ? this.#tree.count(array) + index : index);
+    const place = index < 0 ? this.#tree.count(array) + index : index;
+    return this.#tree.element(array, this.#clamps ? Math.max(0, place) : place);
   }
 
   *#slice(array: Node, { from, to, step }: Slice, matches: Node[]): Job {

@@ -13,9 +13,8 @@ import { Edits } from './edits.ts';
 import { mergeInto, withoutNulls } from './merge.ts';
 import { type Parsed, parseShort, SHORT_INPUT_BYTES } from './parse.ts';
 import { isSingular, type JsonPath, rootPathOf } from './path.ts';
-import { select } from './select.ts';
 import { COLON, TextBuffer } from './text.ts';
-import { type JsonTree, NO_NODE, ROOT, treeOf } from './tree.ts';
+import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';
 
 const NOT_AT_ROOT = 'ERR new objects must be created at the root';
 const OK = '+OK\r\n';
@@ -68,18 +67,19 @@ interface Assignment {
 
 /** `old` is null for a missing key. Returns null if the condition fails or the path has no parent. */
 function* textAfterSet(
-  { meter }: JsonCall,
+  call: JsonCall,
   old: Span | null,
   { path, value, condition }: Assignment,
 ): Job<Span | null> {
+  const { meter } = call;
   if (path.steps.length === 0)
     return condition === (old === null ? 'XX' : 'NX') ? null : value.text;
   if (old === null) return condition === 'XX' ? null : refuse(NOT_AT_ROOT);
   const tree = yield* treeOf(old, meter);
-  const nodes = yield* select(tree, path.steps);
+  const nodes = yield* call.select(tree, path.steps);
   if (condition === (nodes.length === 0 ? 'XX' : 'NX')) return null;
   const edits = new Edits(tree, value.depth);
-  if (nodes.length === 0) yield* addMember(tree, edits, path, value.text);
+  if (nodes.length === 0) addMember(edits, yield* vacancyOf(call, tree, path), value.text);
   for (const node of nodes) {
     edits.replace(node, value.text);
     if (meter.isDue) yield;
@@ -87,23 +87,79 @@ function* textAfterSet(
   return edits.isEmpty ? null : yield* edits.result();
 }
 
-/** For a path without a match: adds its last step, if the steps before it lead to an object. */
-function* addMember(tree: JsonTree, edits: Edits, path: JsonPath, value: Span): Job {
+/** The place of a member that an object lacks. */
+interface Vacancy {
+  readonly parent: Node;
+  readonly name: Span;
+}
+
+/** For a path without a match. Returns null unless the steps before its last lead to an object. */
+function* vacancyOf(call: JsonCall, tree: JsonTree, path: JsonPath): Job<Vacancy | null> {
   if (!isSingular(path)) refuse('ERR wrong static path: a new value needs a path to one place');
   const last = path.steps.at(-1)!.selectors[0]!;
   if (last.kind !== 'name') return refuse('ERR array index out of range');
-  const [parent] = yield* select(tree, path.steps.slice(0, -1));
-  if (parent === undefined || !tree.isObject(parent)) return;
-  const member = new TextBuffer(last.name.bytes + 1 + value.bytes);
-  member.add(last.name);
+  const [parent] = yield* call.select(tree, path.steps.slice(0, -1));
+  return parent === undefined || !tree.isObject(parent) ? null : { parent, name: last.name };
+}
+
+function addMember(edits: Edits, vacancy: Vacancy | null, value: Span): void {
+  if (vacancy === null) return;
+  const member = new TextBuffer(vacancy.name.bytes + 1 + value.bytes);
+  member.add(vacancy.name);
   member.byte(COLON);
   member.add(value);
-  edits.append(parent, member.span);
+  edits.append(vacancy.parent, member.span);
+}
+
+/** Returns the node of `tree` that has the same names and indexes above it as `node` in `old`, or NO_NODE. */
+function* counterpartOf(old: JsonTree, node: Node, tree: JsonTree): Job<Node> {
+  let same = ROOT;
+  for (let parent = ROOT; parent !== node && same !== NO_NODE; ) {
+    let [child, index] = [old.first(parent), 0];
+    for (; old.after(child) <= node; index++) child = old.next(parent, child);
+    old.meter.spend(WORK.CELL + WORK.STEP * index);
+    if (old.kind(parent) !== tree.kind(same)) return NO_NODE;
+    same = old.isArray(parent)
+      ? tree.element(same, index)
+      : tree.member(same, old.text(old.name(child)));
+    parent = child;
+    if (old.meter.isDue) yield;
+  }
+  return same;
+}
+
+/**
+ * For a document that an earlier part of the same JSON.MSET has changed to `text`. The path finds its
+ * places in the stored document, and the value goes to those that `text` still has.
+ */
+function* textAfterFurtherSet(
+  call: JsonCall,
+  document: Collection,
+  text: Span,
+  { path, value }: Assignment,
+): Job<Span | null> {
+  if (path.steps.length === 0) return value.text;
+  if (!document.exists) refuse(NOT_AT_ROOT);
+  const [old, tree] = [yield* call.tree(document), yield* treeOf(text, call.meter)];
+  const nodes = yield* call.select(old, path.steps);
+  const edits = new Edits(tree, value.depth);
+  for (const node of nodes) {
+    const same = yield* counterpartOf(old, node, tree);
+    if (same !== NO_NODE) edits.replace(same, value.text);
+  }
+  const vacancy = nodes.length === 0 ? yield* vacancyOf(call, old, path) : null;
+  if (vacancy !== null) {
+    const [parent, { name }] = [yield* counterpartOf(old, vacancy.parent, tree), vacancy];
+    const isFree =
+      parent !== NO_NODE && tree.isObject(parent) && tree.member(parent, name) === NO_NODE;
+    if (isFree) addMember(edits, { parent, name }, value.text);
+  }
+  return edits.isEmpty ? null : yield* edits.result();
 }
 
 const MSET_EVENTS = [keyEvent('d', 'json.mset')];
 
-/** An error changes nothing. A path without a parent is passed over, and makes the reply null. */
+/** An error changes nothing. A path without a parent is passed over. */
 export const mset = jsonCommand(function* (call) {
   const { args, keys, meter } = call;
   if (args.count % 3 !== 1) call.allowWords(0);
@@ -116,8 +172,12 @@ export const mset = jsonCommand(function* (call) {
       condition: null,
     };
     const document = call.document(word);
-    const old = texts.get(document) ?? (document.exists ? textOf(document) : null);
-    const text = yield* textAfterSet(call, old, assignment);
+    const earlier = texts.get(document);
+    const old = earlier ?? (document.exists ? textOf(document) : null);
+    const text =
+      earlier !== undefined && call.isAsInRedis
+        ? yield* textAfterFurtherSet(call, document, earlier, assignment)
+        : yield* textAfterSet(call, old, assignment);
     if (text === null) isComplete = false;
     else texts.set(document, text);
     // All new texts are held until the end, so each counts in full towards the request's limit.
@@ -129,9 +189,14 @@ export const mset = jsonCommand(function* (call) {
     if (meter.isDue) yield;
   }
   keys.nameEvents(MSET_EVENTS);
-  if (isComplete) call.out.raw(OK);
+  if (isComplete || call.isAsInRedis) call.out.raw(OK);
   else call.out.null();
 });
+
+/** Where nothing exists yet, the patch is stored with its nulls. RFC 7396 would drop them. */
+function* newValueOf(call: JsonCall, patch: JsonTree): Job<Span> {
+  return call.isAsInRedis ? patch.text(ROOT) : yield* withoutNulls(patch, ROOT);
+}
 
 export const merge = jsonCommand(function* (call) {
   const { out, meter } = call;
@@ -140,13 +205,16 @@ export const merge = jsonCommand(function* (call) {
   const document = call.document();
   if (!document.exists) {
     if (path.steps.length > 0) refuse(NOT_AT_ROOT);
-    storeText(document, yield* withoutNulls(patch, ROOT), call.keys);
+    storeText(document, yield* newValueOf(call, patch), call.keys);
     return out.raw(OK);
   }
   const tree = yield* call.tree(document);
-  const nodes = yield* select(tree, path.steps);
+  const nodes = yield* call.select(tree, path.steps);
   const edits = new Edits(tree, patch.depth);
-  if (nodes.length === 0) yield* addMember(tree, edits, path, yield* withoutNulls(patch, ROOT));
+  if (nodes.length === 0) {
+    const value = yield* newValueOf(call, patch);
+    addMember(edits, yield* vacancyOf(call, tree, path), value);
+  }
   if (nodes.length === 0 && edits.isEmpty) return out.null();
   for (const node of nodes) yield* mergeInto({ tree, node }, { tree: patch, node: ROOT }, edits);
   yield* call.apply(document, edits);
@@ -165,7 +233,7 @@ export const del = jsonCommand(function* (call) {
   }
   const tree = yield* call.tree(document);
   const edits = new Edits(tree);
-  for (const node of yield* select(tree, steps)) {
+  for (const node of yield* call.select(tree, steps)) {
     edits.remove(node);
     if (meter.isDue) yield;
   }
@@ -183,7 +251,7 @@ export const clear = jsonCommand(function* (call) {
   if (!document.exists) refuse(NO_SUCH_KEY);
   const tree = yield* call.tree(document);
   const edits = new Edits(tree);
-  for (const node of yield* select(tree, steps)) {
+  for (const node of yield* call.select(tree, steps)) {
     call.meter.spend(WORK.CELL);
     if (tree.first(node) !== NO_NODE) {
       edits.replace(node, tree.isArray(node) ? EMPTY_ARRAY : EMPTY_OBJECT);

@@ -2,15 +2,15 @@
  * `kv import`: copies keys into a cluster, from a running Redis or etcd, or from a file.
  *
  * It replaces keys and deletes none, so it can be repeated. The keys of Redis that it cannot take
- * go to stdout, one a line. Progress and errors go to stderr.
+ * go to stdout, one a line. Progress and errors go to stderr. The run's account decides the exit status.
  */
 
 import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
-import type { Declaration } from '../core/features/search/declarations.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
+import { accountOf } from '../transfer/account.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
 import { manifestAt } from '../transfer/aof/manifest.ts';
 import { ETCD_URL_FORM, isEtcdUrl } from '../transfer/etcd/url.ts';
@@ -28,20 +28,14 @@ import { TextFile } from '../transfer/files/text-file.ts';
 import { Fence } from '../transfer/follow/fence.ts';
 import { RdbRecords } from '../transfer/rdb/from-rdb.ts';
 import { CommandsFollow, RdbFile } from '../transfer/rdb/rdb-file.ts';
-import { planOf } from '../transfer/redis/databases.ts';
 import { RedisImport } from '../transfer/redis/from-redis.ts';
+import { Inventory } from '../transfer/redis/inventory.ts';
 import { guardImport } from '../transfer/redis/overwriting.ts';
 import { masterBySentinel } from '../transfer/redis/sentinel.ts';
-import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
 import { visitRedis, watchOf } from '../transfer/safety/secured-sources.ts';
-import {
-  declareAll,
-  noteUndeclared,
-  ONLY_DATABASE_0,
-  sendingTo,
-} from '../transfer/search-indexes.ts';
+import { declareAll, sendingTo } from '../transfer/search-indexes.ts';
 import { type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
 import { fromEtcd } from './import/etcd.ts';
@@ -51,6 +45,7 @@ import {
   guardOf,
   type ImportFlags,
   isClusterUrl,
+  originOf,
   runStep,
   stepOf,
 } from './import/live.ts';
@@ -58,6 +53,7 @@ import { addTlsFlags, handshakesOf, NEED_TLS, tlsOptionsOf } from './import/tls.
 import { accessOf, nodesOption, withAccess } from './options/access-flags.ts';
 import { addresses, databaseNumber, timeoutOption, valueParser } from './options/arguments.ts';
 import { ACCESS_HEADING } from './options/given-target.ts';
+import { missingOption } from './options/missing-flag.ts';
 
 const TIMEOUT_MS = 30_000;
 
@@ -93,6 +89,7 @@ export function register(program: Command): void {
       'the HTTP addresses of a source cluster (default: its client ports + 2000)',
       addresses,
     )
+    .addOption(missingOption())
     .addOption(timeoutOption(TIMEOUT_MS))
     .addHelpText(
       'after',
@@ -104,6 +101,8 @@ export function register(program: Command): void {
   withAccess(command, ['tls']).action((source: string, flags: ImportFlags) => {
     const from = importerOf(source);
     return runTransfer((progress) => {
+      const { allowMissing = [], skipModuleData } = flags;
+      accountOf(progress).allow(skipModuleData ? [...allowMissing, 'module data'] : allowMissing);
       if (flags.http && from !== fromCluster) throw usage('--http is only for an apex:// URL.');
       if (from !== fromFile) refuseSnapshotFlags(flags);
       const isTargetNamed = ['to', 'nodes'].some((name) =>
@@ -136,40 +135,49 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   const { REDISCLI_AUTH = '', APEX_SENTINEL_PASSWORD: sentinelPassword = '' } = process.env;
   const step = stepOf(flags, text);
   const redis = { url, tls, timeoutMs: flags.timeout, password: REDISCLI_AUTH, sentinelPassword };
-  const { to, skipModuleData: skipsModuleData = false } = flags;
+  const { to } = flags;
   const handshakes = handshakesOf(flags, tls);
   if (step !== null) {
+    const skipsModuleData = accountOf(progress).allows('module data');
     const move = { redis: { ...redis, skipsModuleData }, flags, access, handshakes };
     return await runStep(step, move, progress);
   }
   const address = (await masterBySentinel(redis)) ?? url.address;
-  const source = new Source({ ...url, address }, tls, flags.timeout);
+  const origin = originOf(redis, progress);
+  const inventory = new Inventory(origin, progress);
   const guard = guardOf(flags, access, progress);
+  const tally = { total: 0, copied: 0, skipped: 0 };
   let target: Target | null = null;
-  let copy: RedisImport | null = null;
   try {
-    const survey = await source.open(REDISCLI_AUTH);
+    await inventory.take(address, { source: url.database, target: flags.db ?? null }, flags.match);
     target = await Target.open(to, flags.timeout, access);
-    const wish = { source: url.database, target: flags.db ?? null };
-    if (flags.match === '*' && flags.db === undefined && !flags.force) {
-      const cluster = target.connection;
-      const { copies } = planOf(survey, wish);
-      await guardImport({ source, cluster, copies, progress }, () =>
+    const { connection: cluster } = target;
+    for (const { source, plan } of inventory.servers) {
+      for (const { keys } of plan.copies) tally.total += keys;
+      if (flags.match !== '*' || flags.db !== undefined || flags.force) continue;
+      await guardImport({ source, cluster, copies: plan.copies, progress }, () =>
         Fence.openFor('redis', to, flags.timeout, access),
       );
     }
-    const visited = { name: source.name, address, timeoutMs: flags.timeout };
+    const visited = { name: origin.name, address, timeoutMs: flags.timeout };
     await watchOf(guard, () => visitRedis(visited, handshakes)).admit();
-    copy = new RedisImport(source, target, progress);
-    await copy.run(survey, wish, flags.match);
-    const skipped = copy.skipped + copy.undeclared;
-    progress.say(`copied ${countText(copy.copied, 'key')}, skipped ${skipped}`);
-    return skipped === 0 ? EXIT.OK : EXIT.ERROR;
+    const masters = inventory.servers.length;
+    const where = masters > 1 ? ` on ${masters} masters` : '';
+    progress.say(`Redis has ${countText(tally.total, 'key')}${where}`);
+    for (const { source, plan } of inventory.servers)
+      await new RedisImport(source, target, tally, progress).run(plan, flags.match);
+    await inventory.review();
+    cluster.database = 0;
+    await declareAll(sendingTo(cluster), inventory.declarations, progress, flags.db);
+    await target.written.demandPresent(cluster, progress);
+    progress.say(`copied ${countText(tally.copied, 'key')}, skipped ${tally.skipped}`);
+    return EXIT.OK;
   } catch (error) {
-    if (copy?.copied) progress.say(`copied ${countText(copy.copied, 'key')}${repeatable(error)}`);
+    if (tally.copied) progress.say(`copied ${countText(tally.copied, 'key')}${repeatable(error)}`);
     throw error;
   } finally {
-    source.close();
+    inventory.close();
+    origin.close();
     guard.close();
     await target?.close();
   }
@@ -223,17 +231,19 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
     if (flags.skipCutTail) throw usage('--skip-cut-tail is only for an append-only file.');
     if (target !== null && source.hasSavedWrites)
       await demandSpare(target.connection, copy.databases, path);
-    const undeclared = await declareIndexes(source.declarations ?? [], target, job);
     if (target !== null) await copy.write(target.writer, target.written);
+    // An index would count each key's work against the limit of its request, so the keys come first.
+    const declarations = flags.match === '*' ? (source.declarations ?? []) : [];
+    await declareAll(target && sendingTo(target.connection), declarations, progress, flags.db);
     const rdb = source instanceof RdbRecords ? source : null;
     const loaded = target === null ? 0 : ((await rdb?.loadLibraries(target.connection)) ?? 0);
     if (loaded > 0)
       progress.say(`loaded ${countText(loaded, 'library', 'libraries')} of functions`);
     await target?.written.demandPresent(target.connection, progress);
     const summary = target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary;
-    const skipped = (rdb?.skipped ?? 0) + undeclared;
+    const skipped = rdb?.skipped ?? 0;
     progress.say(skipped > 0 ? `${summary}; skipped ${skipped}` : summary);
-    return skipped > 0 ? EXIT.ERROR : EXIT.OK;
+    return EXIT.OK;
   } catch (error) {
     if (copy?.imported) progress.say(`${copy.summary}${repeatable(error)}`);
     if (!(error instanceof FileFault)) throw error;
@@ -241,18 +251,6 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
   } finally {
     await target?.close();
   }
-}
-
-/** Returns the number of the file's search indexes and aliases that the cluster has refused. */
-async function declareIndexes(
-  all: readonly Declaration[],
-  target: Target | null,
-  { flags, progress }: FileJob,
-): Promise<number> {
-  if (flags.match !== '*') noteUndeclared(all, '--match takes only keys', progress);
-  else if ((flags.db ?? 0) !== 0) noteUndeclared(all, ONLY_DATABASE_0, progress);
-  else if (target !== null) return await declareAll(sendingTo(target.connection), all, progress);
-  return 0;
 }
 
 async function recordsIn(

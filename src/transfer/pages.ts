@@ -1,5 +1,6 @@
 /** Reads one collection from a server in Redis' protocol, page by page. */
 
+import { createHash } from 'node:crypto';
 import { codeOf } from '../client/refusals.ts';
 import { chunkedTypeNamed } from '../core/apply/data-types.ts';
 import type { ChunkedType } from '../core/features/data-type.ts';
@@ -19,6 +20,8 @@ import { fieldOf, replyAt } from './redis/survey.ts';
 
 export const PAGE_ELEMENTS = 1000;
 export const PAGE_BYTES = 1024 * 1024;
+/** A list has no cursor, so one command reads as much of it as a server can send without a stall. */
+const LIST_PAGE = { ELEMENTS: 100_000, BYTES: 8 * 1024 * 1024 };
 
 export interface Server {
   /** Sends a pipeline. A command's error is returned as its reply, and is not thrown. */
@@ -27,7 +30,7 @@ export interface Server {
   refusalOf(command: string, reply: RespReply): Error;
 }
 
-/** The key has lost its type, or a stream its group, while it was read. */
+/** While the key was read, it has lost its type, a stream its group, or a list has changed. */
 export class KeyChanged extends Error {}
 
 export const hasChanged = (reply: RespReply): boolean =>
@@ -81,11 +84,13 @@ export class Pages {
   readonly #key: Uint8Array;
   /** The number of elements to ask for in each page. */
   #count: number;
+  readonly #elementBytes: number;
 
   /** `elementBytes` is an estimate. */
   constructor(server: Server, key: Uint8Array, elementBytes: number) {
     this.#server = server;
     this.#key = key;
+    this.#elementBytes = elementBytes;
     this.#count = Math.max(1, Math.min(PAGE_ELEMENTS, Math.floor(PAGE_BYTES / elementBytes)));
   }
 
@@ -112,12 +117,31 @@ export class Pages {
     }
   }
 
+  /** A push or a pop shifts the positions. So a list of several pages must read the same a second time. */
   async *#list(): AsyncGenerator<Part> {
-    for (let at = 0; ; ) {
+    const partElements = this.#count;
+    const fitting = Math.floor(LIST_PAGE.BYTES / this.#elementBytes);
+    this.#count = Math.max(1, Math.min(LIST_PAGE.ELEMENTS, fitting));
+    const [first, second] = [createHash('sha1'), createHash('sha1')];
+    const add = (sum: typeof first, elements: readonly Uint8Array[]): void => {
+      for (const element of elements) sum.update(`${element.length} `).update(element);
+    };
+    let pages = 0;
+    for await (const { elements, isLast } of this.#listPages()) {
+      if (++pages > 1 || !isLast) add(first, elements);
+      for (let at = 0; at < elements.length; at += partElements)
+        yield { type: 'list', elements: elements.slice(at, at + partElements) };
+    }
+    if (pages === 1) return;
+    for await (const { elements } of this.#listPages()) add(second, elements);
+    if (!first.digest().equals(second.digest())) throw new KeyChanged();
+  }
+
+  async *#listPages(): AsyncGenerator<{ elements: Uint8Array[]; isLast: boolean }> {
+    for (let at = 0, isLast = false; !isLast; ) {
       const page = await this.#ask(() => ['LRANGE', this.#key, `${at}`, `${at + this.#count - 1}`]);
-      const isLast = page.items.length < this.#count;
-      if (page.items.length > 0) yield { type: 'list', elements: valuesOf(page) };
-      if (isLast) return;
+      isLast = page.items.length < this.#count;
+      yield { elements: valuesOf(page), isLast };
       at += page.items.length;
     }
   }

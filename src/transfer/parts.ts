@@ -111,6 +111,13 @@ const ENTRY_WORD_BYTES = 5;
 export const whyNoValue = (type: WholeType, bytes: Bytes): string | null =>
   bytes.length > VALUE_BYTES_MAX ? 'value over 8 MiB' : type.whyInvalid(bytes);
 
+/** Returns how a cluster would change a part that it accepts from another server, or null. */
+export const whyAltered = (part: Part): string | null =>
+  (part.type !== 'string' &&
+    'value' in part &&
+    wholeTypeNamed(part.type)!.whyAltered?.(part.value)) ||
+  null;
+
 /** Returns which limit the key or the part exceeds, or null if a cluster can hold both. */
 export function whyTooLarge(key: Bytes, part: Part): string | null {
   if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';

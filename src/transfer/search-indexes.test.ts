@@ -61,8 +61,8 @@ test('the definitions that FT.INFO gives mean the same as the original ones', as
   const send = sendingTo(connection);
   const asRedis: Send = async (words) =>
     ['FT._LIST', 'FT.INFO'].includes(`${words[0]}`) ? await send(words) : UNKNOWN;
-  const { declarations, gap } = await indexesOfRedis(asRedis);
-  expect([declarations.length, gap]).toEqual([2, expect.stringContaining('aliases')]);
+  const { declarations, gaps } = await indexesOfRedis(asRedis);
+  expect([declarations.length, gaps]).toEqual([2, [expect.stringContaining('aliases')]]);
   const progress = new Transcript();
   await declareAll(send, declarations, progress);
   expect(progress.lines).toEqual(['declared 2 search indexes']);
@@ -80,14 +80,75 @@ test.each([
     'FT.INFO': `*4\r\n+index_definition\r\n${list(`key_type HASH ${entry}`)}${attributes}`,
     'FT.ALIASLIST': list('a'),
   };
-  const { declarations, gap } = await indexesOfRedis(async ([name]) =>
+  const { declarations, gaps } = await indexesOfRedis(async ([name]) =>
     `${name}` in replies ? replyOf(replies[`${name}`]!) : UNKNOWN,
   );
-  expect([whyInvalid(declarations[0]!), declarations[1], gap]).toEqual([
+  expect([whyInvalid(declarations[0]!), declarations[1], gaps]).toEqual([
     fault,
     ['FT.ALIASADD', 'a', 'i'],
-    null,
+    [],
   ]);
+});
+
+type Tree = string | Tree[];
+const encoded = (tree: Tree): string =>
+  typeof tree === 'string'
+    ? `$${tree.length}\r\n${tree}\r\n`
+    : `*${tree.length}\r\n${tree.map(encoded).join('')}`;
+const serverWith =
+  (replies: Record<string, Tree | { error: string }>): Send =>
+  async ([name]) => {
+    const reply = { 'FT._LIST': ['i'], ...replies }[`${name}`] as (typeof replies)[string];
+    if (reply === undefined) return UNKNOWN;
+    return replyOf(
+      typeof reply === 'object' && 'error' in reply ? `-${reply.error}\r\n` : encoded(reply),
+    );
+  };
+const valkeyInfo = (attribute: Tree[], ...rest: Tree[]): Tree => [
+  ...['index_definition', ['key_type', 'HASH', 'prefixes', ['p:'], 'score_field', '']],
+  'attributes',
+  [[...'identifier size attribute name user_indexed_memory 3 type'.split(' '), ...attribute]],
+  ...['state', 'ready', 'language', 'english', ...rest],
+];
+const VECTOR = 'capacity 9 dimensions 2 distance_metric L2 size 1 data_type FLOAT32 algorithm';
+
+test.each<[Tree[], string]>([
+  ['TAG SEPARATOR ; CASESENSITIVE 1 size 1'.split(' '), 'TAG SEPARATOR ; CASESENSITIVE'],
+  ['NUMERIC size 1 SORTABLE UNF'.split(' '), 'NUMERIC SORTABLE UNF'],
+  ['TEXT WITH_SUFFIX_TRIE 0 NO_STEM 1 WEIGHT 2'.split(' '), 'TEXT NOSTEM WEIGHT 2'],
+  [
+    ['VECTOR', 'index', [...VECTOR.split(' '), 'name HNSW m 8'.split(' ')]],
+    'VECTOR HNSW 8 DIM 2 DISTANCE_METRIC L2 TYPE FLOAT32 M 8',
+  ],
+])("Valkey's attribute %j is declared as %s", async (attribute, words) => {
+  const found = await indexesOfRedis(serverWith({ 'FT.INFO': valkeyInfo(attribute) }));
+  const [declaration] = found.declarations;
+  expect(declaration!.join(' ')).toBe(
+    `FT.CREATE i ON HASH PREFIX 1 p: SCHEMA size AS name ${words}`,
+  );
+  expect([whyInvalid(declaration!), found.gaps]).toEqual([null, []]);
+});
+
+test('an option for text that only Valkey has is refused by its name', async () => {
+  const info = valkeyInfo(['TEXT'], 'min_stem_size', '6');
+  const { declarations } = await indexesOfRedis(serverWith({ 'FT.INFO': info }));
+  expect(whyInvalid(declarations[0]!)).toContain('MINSTEMSIZE');
+});
+
+const REFUSED = { error: 'NOPERM this user has no permissions' };
+
+test.each<[Parameters<typeof serverWith>[0], RegExp]>([
+  [{ 'FT.SYNDUMP': ['car', ['g']] }, /^the search index i has synonyms/],
+  [{ 'FT.SYNDUMP': REFUSED }, /may have synonyms/],
+  [{ 'FT.INFO': REFUSED }, /refused FT.INFO i/],
+  [{ 'FT._LIST': REFUSED }, /refused FT._LIST/],
+  [{ 'FT._LIST': REFUSED, INFO: 'search_number_of_indexes:0' }, /^$/],
+  [{ INFO: 'search_number_of_indexes:2' }, /in other databases/],
+])('the replies %j leave the gap %s', async (replies, gap) => {
+  const { gaps } = await indexesOfRedis(
+    serverWith({ 'FT.INFO': valkeyInfo(['TEXT']), ...replies }),
+  );
+  expect(gaps.join()).toMatch(gap);
 });
 
 test.each([1, 3])("Redis' internal commands are replayed into %d groups", async (groupCount) => {

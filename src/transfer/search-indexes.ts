@@ -7,12 +7,13 @@ import {
   isAlias,
   kindOf,
   listDeclarations,
-  undeclaredText,
 } from '../core/features/search/declarations.ts';
 import { readDefinition } from '../core/features/search/definitions/schema.ts';
+import { SEARCH_DECLARATIONS } from '../core/features/search/holding.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable } from '../terminal/quoting.ts';
+import { listGap } from './listed-gaps.ts';
 import { askingBy, converse } from './talk.ts';
 
 /** Sends one command. An error is returned as its reply. */
@@ -31,17 +32,6 @@ export function whyInvalid(declaration: Declaration): string | null {
   return typeof definition === 'string' ? escapeControls(definition.replace(/^ERR /, '')) : null;
 }
 
-export const ONLY_DATABASE_0 = 'indexes cover only database 0';
-
-/** Names what a tool leaves out because of the user's own choice. */
-export function noteUndeclared(
-  all: readonly Declaration[],
-  reason: string,
-  progress: Progress,
-): void {
-  for (const it of all) progress.say(undeclaredText(it, reason, printable));
-}
-
 /** Returns those of all groups, or null if the user may not list them. */
 export const declarationsAt = (send: Send): Promise<Declaration[] | null> =>
   converse(listDeclarations(askingBy(send)));
@@ -56,29 +46,31 @@ function meaningOf(declaration: Declaration): string {
 }
 
 /**
- * Declares indexes and aliases in database 0 of a cluster that takes other writes too. It replaces none,
- * so it can be repeated. It lists each that the cluster lacks afterwards, and returns their number.
+ * Declares indexes and aliases in a cluster that takes other writes too. It replaces none, so it can be
+ * repeated. Each that the cluster lacks afterwards is a gap. `database` is the one that has got their
+ * keys. Without `send`, it only checks them.
  */
 export async function declareAll(
-  send: Send,
+  send: Send | null,
   declarations: readonly Declaration[],
   progress: Progress,
-): Promise<number> {
+  database = 0,
+): Promise<void> {
   const failed: Declaration[] = [];
   for (const declaration of declarations) {
     const lacksIndex = isAlias(declaration) && failed.some(([, name]) => name === declaration[2]);
+    const obstacle = database === 0 ? whyInvalid(declaration) : 'indexes cover only database 0';
     const reason = lacksIndex
       ? 'its index is left out'
-      : (whyInvalid(declaration) ?? (await declare(send, declaration)));
+      : (obstacle ?? (send && (await declare(send, declaration))));
     if (reason === null) continue;
     failed.push(declaration);
-    progress.print(
-      [printable(latin1Bytes(declaration[1]!)), kindOf(declaration), reason].join('\t'),
-    );
+    const name = printable(latin1Bytes(declaration[1]!));
+    listGap(progress, SEARCH_DECLARATIONS, name, kindOf(declaration), reason);
   }
   const count = declarations.filter((it) => !isAlias(it) && !failed.includes(it)).length;
-  if (count > 0) progress.say(`declared ${countText(count, 'search index', 'search indexes')}`);
-  return failed.length;
+  if (send !== null && count > 0)
+    progress.say(`declared ${countText(count, 'search index', 'search indexes')}`);
 }
 
 /** Returns why the cluster lacks the declaration afterwards, or null. */

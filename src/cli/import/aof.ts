@@ -55,5 +55,5 @@ export async function fromAof(opened: readonly Opened[], job: FileJob): Promise<
   }
   const summary = `${fence === null ? 'checked' : 'replayed'} ${copy.summary}`;
   progress.say(copy.hasSkipped ? `${summary}; skipped a cut tail` : summary);
-  return copy.hasSkipped ? EXIT.ERROR : EXIT.OK;
+  return EXIT.OK;
 }

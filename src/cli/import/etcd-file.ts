@@ -3,8 +3,10 @@
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
+import { ETCD_KEYS } from '../../core/features/etcd/holding.ts';
 import { etcdRevisionAfterFile } from '../../core/revisions.ts';
 import { countText } from '../../terminal/progress.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { loadEtcdState } from '../../transfer/etcd/load.ts';
 import { START_BYTES, startsAsBolt } from '../../transfer/etcd-file/bolt.ts';
 import { type EtcdSnapshot, readEtcdSnapshot } from '../../transfer/etcd-file/snapshot.ts';
@@ -41,9 +43,9 @@ export async function fromEtcdFile(
     const snapshot = await snapshotIn(plain, job).catch(refusing(path, 'byte'));
     const { keyCount, leases, revision, userCount } = snapshot;
     if (snapshot.hasTornMeta) {
-      progress.say(
-        `note: one of the file's two meta pages is damaged. As in etcd the other one counts, so writes after revision ${revision} may be missing`,
-      );
+      const text = `one of the file's two meta pages is damaged. As in etcd the other one counts, so writes after revision ${revision} may be missing`;
+      const isAccepted = flags.skipHashCheck === true;
+      accountOf(progress).miss({ part: ETCD_KEYS, text, count: null, isAccepted });
     }
     if (!flags.dryRun) {
       const fence = await openTarget(flags, access);

@@ -8,9 +8,10 @@ import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { EtcdWriter } from '../../transfer/etcd/target.ts';
-import { TransferFailure, usage } from '../../transfer/failure.ts';
+import { demandWhole, TransferFailure, usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
@@ -19,7 +20,7 @@ import type { Unsealed } from '../../transfer/follow/origin.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { quotaAt } from '../../transfer/quota-advice.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
-import { followRedis } from '../../transfer/redis/importer.ts';
+import { demandMovable, followRedis } from '../../transfer/redis/importer.ts';
 import { mayHaveWritten } from '../../transfer/redis/later-writes.ts';
 import { isOfRedis, type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
@@ -36,6 +37,7 @@ import {
   watchOf,
 } from '../../transfer/safety/secured-sources.ts';
 import type { AccessFlags } from '../options/access-flags.ts';
+import type { MissingFlags } from '../options/missing-flag.ts';
 import type { TlsFlags } from './tls.ts';
 
 const STEPS = {
@@ -75,7 +77,7 @@ export interface ClusterFlags extends TlsFlags, LiveFlags, Omit<AccessFlags, 'tl
   readonly sparesSuccessor?: boolean;
 }
 
-export interface ImportFlags extends ClusterFlags {
+export interface ImportFlags extends ClusterFlags, MissingFlags {
   readonly db?: number;
   readonly match: string;
   readonly encoding?: string;
@@ -144,6 +146,12 @@ export function stepOf(flags: LiveFlags, source: string): Step | null {
   return step;
 }
 
+/** A Redis Cluster that hides its moving slots may lack keys at every master. */
+export const originOf = (redis: RedisAccess, progress: Progress): RedisOrigin =>
+  new RedisOrigin(redis, (text) =>
+    accountOf(progress).miss({ part: 'masters', text, count: null }),
+  );
+
 export interface Move {
   readonly redis: RedisAccess;
   readonly flags: ClusterFlags & Pick<ImportFlags, 'isTargetNamed'>;
@@ -157,9 +165,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   if (redis.url.database !== null && redis.url.database !== 0) {
     throw usage(`${STEPS[step][0]} takes all databases. Remove the number from the URL.`);
   }
-  const origin = new RedisOrigin({ ...redis, url: { ...redis.url, database: null } }, (text) =>
-    progress.say(text),
-  );
+  const origin = originOf({ ...redis, url: { ...redis.url, database: null } }, progress);
   const connection = new ClusterConnection(to, redis.timeoutMs, access);
   const { timeoutMs } = redis;
   const guard = guardOf(flags, access, progress);
@@ -186,6 +192,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     if (step !== 'cutOver') return await compare(comparison, progress);
     await demandNoStandby({ origin, fence });
     if (!isForced) await logins.review(false);
+    if (!isForced) await demandMovable(origin, fence, progress, 'There was no cut-over.');
     const checkValues = () => demandSameStreams(origin, comparison, progress);
     const options = { timeoutMs, checkValues, isOwnKind: isOfRedis };
     if (origin.skipsModuleData)
@@ -201,9 +208,9 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
 }
 
 export function reportCheck(obstacles: number, progress: Progress): number {
-  progress.say(
-    obstacles === 0 ? 'all keys can move' : `${countText(obstacles, 'thing')} cannot move`,
-  );
+  if (obstacles > 0) progress.say(`${countText(obstacles, 'thing')} cannot move`);
+  demandWhole(progress, 'Nothing was copied.');
+  if (obstacles === 0) progress.say('all keys can move');
   return obstacles === 0 ? EXIT.OK : EXIT.ERROR;
 }
 

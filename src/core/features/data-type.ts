@@ -41,6 +41,8 @@ export interface WholeType extends Described {
   restore(bytes: Uint8Array, keys: KeySpace): Job<Collection | string> | Collection | string;
   /** For the tools: returns a phrase that says why a cluster would refuse these bytes, or null. */
   whyInvalid(bytes: Uint8Array): string | null;
+  /** For imports: returns a phrase that says how a cluster would change the meaning of valid bytes, or null. */
+  whyAltered?(bytes: Uint8Array): string | null;
   /** The command that takes only a key, and replies with its bytes, or with null if it is missing. */
   readonly readCommand: string;
   /** Returns the words of the command that creates a missing key from its bytes. */

@@ -8,7 +8,7 @@
 import { EXIT } from '../../base/exit.ts';
 import { AOF_IMPORTER } from '../../core/features/follow/owners.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
-import { TransferFailure } from '../failure.ts';
+import { demandWhole, TransferFailure } from '../failure.ts';
 import { refusing } from '../files/input-file.ts';
 import { FileFault } from '../files/records.ts';
 import type { Fence } from '../follow/fence.ts';
@@ -20,7 +20,7 @@ import type { AofFile } from './aof-file.ts';
 const OWN_KEYS = { kind: 'own-attempt', importer: AOF_IMPORTER } as const;
 
 export class AofImport {
-  /** The last file's incomplete end was left out. */
+  /** The last file's incomplete end was left out, as --skip-cut-tail asks. */
   hasSkipped = false;
   readonly #files: readonly AofFile[];
   readonly #progress: Progress;
@@ -49,6 +49,7 @@ export class AofImport {
       this.#progress.print(`${file.path}\tcut tail\t${rest}`);
       this.hasSkipped = true;
     }
+    demandWhole(this.#progress, 'Nothing was imported.');
   }
 
   async write(fence: Fence): Promise<void> {

@@ -5,6 +5,7 @@ import type { KeyValue } from '../../core/features/etcd/changes.ts';
 import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
+import { accountOf } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import { fill } from '../follow/fill.ts';
@@ -44,9 +45,8 @@ export async function loadEtcdState(
     await writer.drain();
     const missing = (await heldTotal(fence, 'LEASES')).total - leases;
     if (missing > 0) {
-      progress.say(
-        `note: keys name ${countText(missing, 'lease')} that the source lacks, so they expire now`,
-      );
+      const text = `keys name ${countText(missing, 'lease')} that the source lacks, so they expire now`;
+      accountOf(progress).miss({ part: 'leased keys', text, count: null });
     }
     return state;
   });

@@ -3,7 +3,8 @@
 import { Glob } from '../../base/glob.ts';
 import type { Declaration } from '../../core/features/search/declarations.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
-import { hasExpiringFields, type Part, whyTooLarge } from '../parts.ts';
+import { listKey } from '../listed-gaps.ts';
+import { hasExpiringFields, type Part, whyAltered, whyTooLarge } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
 import { readCsv } from './csv.ts';
@@ -60,7 +61,7 @@ export const textRecords = (
   get position() {
     return file.position;
   },
-  async *records({ label, note, wants }) {
+  async *records({ label, note, wants, isLast }) {
     const start: string = (await file.chunks().next()).value;
     const format = wanted ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
     this.declarations = [];
@@ -70,7 +71,11 @@ export const textRecords = (
     const records =
       format === 'csv' ? readCsv(file, note) : readJsonLines(file, note, this.declarations, onLost);
     for await (const record of records) {
-      if (wants?.(record.key) ?? true) yield record;
+      const { key, part, db } = record;
+      const isWanted = wants?.(key) ?? true;
+      if (isWanted) yield record;
+      const reason = isWanted && isLast ? whyAltered(part) : null;
+      if (reason !== null) listKey(progress, { key, type: part.type, reason }, db);
       progress.show(label, file.position, file.size, sizeText);
     }
   },

@@ -115,7 +115,7 @@ export class FileExport {
         () => scope.count(this.#reader, this.#progress),
         () => this.#writeDatabase(scope, attached, write),
       );
-      this.skipped += reportShortfall(shortfall, `database ${db}`, this.#progress);
+      reportShortfall(shortfall, `database ${db}`, this.#progress);
     }
     for (const added of this.#additions.restAt(Date.now())) {
       const { expiresAt } = added;

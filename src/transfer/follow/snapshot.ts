@@ -3,7 +3,7 @@
 import { EXIT } from '../../base/exit.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { CollectionCommands, type Template } from '../commands.ts';
-import { TransferFailure } from '../failure.ts';
+import { demandWhole, TransferFailure } from '../failure.ts';
 import type { KeyRecord } from '../files/records.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import type { RdbFile } from '../rdb/rdb-file.ts';
@@ -43,7 +43,8 @@ export async function loadSnapshot(
     const message = `a cluster cannot hold ${countText(refused, 'item')} of the snapshot.`;
     throw new TransferFailure(EXIT.ERROR, `${message} ${remedy}`);
   }
-  if (skipped > 0) progress.say(`note: left out ${countText(skipped, 'item')} of modules`);
+  demandWhole(progress, 'The copy has stopped.');
+  if (skipped > 0) progress.say(`left out ${countText(skipped, 'item')} of modules`);
   for (const source of withLibraries ? records.libraries : []) {
     for (const group of sink.fence.groups)
       sink.write(group, ['FUNCTION', 'LOAD', 'REPLACE', source], 0);

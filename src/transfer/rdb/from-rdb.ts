@@ -1,18 +1,22 @@
 /** The keys of an RDB file as the records of an import, and what a cluster cannot take of it. */
 
-import { lookalikeNamed, typeName, wholeTypeNamed } from '../../core/apply/data-types.ts';
-import { libraryNameIn } from '../../core/features/scripts/functions/holding.ts';
+import { lookalikeNamed, wholeTypeNamed } from '../../core/apply/data-types.ts';
+import type { SourcePart } from '../../core/features/gap.ts';
+import { LIBRARIES, libraryNameIn } from '../../core/features/scripts/functions/holding.ts';
+import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
 import { TOO_LONG } from '../../core/rdb/input.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
-import { escapeControls, printable } from '../../terminal/quoting.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
+import { accountOf } from '../account.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import { FileFault, type ReadRecord } from '../files/records.ts';
 import { isModuleType } from '../follow/module-data.ts';
-import { isOneValue, type Part, whyTooLarge } from '../parts.ts';
+import { listGap, listKey } from '../listed-gaps.ts';
+import { isOneValue, type Part, whyAltered, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
 import type { RdbFile } from './rdb-file.ts';
 import { tailsIn } from './stream-tails.ts';
@@ -85,7 +89,7 @@ export class RdbRecords implements RecordSource {
     for (const source of this.libraries) {
       const [reply] = await connection.send([['FUNCTION', 'LOAD', 'REPLACE', source]]);
       if (reply!.kind !== '-') loaded++;
-      else this.#list(libraryNameIn(source), 'library', escapeControls(textOf(reply!)!));
+      else this.#list(LIBRARIES, libraryNameIn(source), 'library', escapeControls(textOf(reply!)!));
     }
     return loaded;
   }
@@ -104,6 +108,8 @@ export class RdbRecords implements RecordSource {
     const part = event.kind === 'gap' ? null : pages.take(end === 'last');
     const tooLong = `${isOneValue(type) ? 'value' : type === 'stream' ? 'entry' : 'element'} over 8 MiB`;
     const reason = part === null ? tooLong : whyTooLarge(key, part);
+    const altered = reason === null && pass.isLast ? whyAltered(part!) : null;
+    if (altered !== null) listKey(this.#progress, { key, type, reason: altered }, db);
     if (reason === null) return { db, key, part: part!, expiresAt, end, line };
     this.#skip(pages.start, reason, pass);
     return { db, key, part: NOTHING, expiresAt: null, end: 'gone', line };
@@ -116,27 +122,27 @@ export class RdbRecords implements RecordSource {
       if (isSearch && this.#knowsIndexes) return;
       const reason = isSearch ? UNREAD_INDEXES : 'data outside its keys';
       if (this.#modules.has(event.name)) return;
-      this.#list(event.name, 'module', reason);
+      const isOfIndexes = isSearch && !accountOf(this.#progress).allows('module data');
+      this.#list(isOfIndexes ? SEARCH_DECLARATIONS : 'module data', event.name, 'module', reason);
       this.#modules.add(event.name);
       this.skippedOfModules++;
     } else if (event.source === TOO_LONG || event.source.length > VALUE_BYTES_MAX) {
-      this.#list(libraryNameIn(event.source), 'library', 'source over 8 MiB');
+      this.#list(LIBRARIES, libraryNameIn(event.source), 'library', 'source over 8 MiB');
     } else this.libraries.push(new Uint8Array(event.source));
   }
 
   /** A key that has expired is no loss. */
   #skip({ name, type, database, expiresAtMs }: KeyStart, reason: string, pass: Pass): void {
     if (!pass.isLast || (expiresAtMs !== null && expiresAtMs <= Date.now())) return;
-    const shown = printable(
-      name.length > KEY_BYTES_MAX ? name.subarray(0, NAME_BYTES_SHOWN) : name,
-    );
+    const key = name.length > KEY_BYTES_MAX ? name.subarray(0, NAME_BYTES_SHOWN) : name;
     if (isModuleType(type)) this.skippedOfModules++;
-    this.#list(shown, typeName(type), reason, ...(database === 0 ? [] : [`database ${database}`]));
+    this.skipped++;
+    listKey(this.#progress, { key, type, reason }, database);
   }
 
-  #list(...cells: string[]): void {
+  #list(part: SourcePart, ...cells: string[]): void {
     this.skipped++;
-    this.#progress.print(cells.join('\t'));
+    listGap(this.#progress, part, ...cells);
   }
 }
 

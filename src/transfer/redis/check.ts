@@ -5,7 +5,9 @@ import { addressText } from '../../client/address.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { TYPES_IN_REDIS, typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import type { SourcePart } from '../../core/features/gap.ts';
 import { declarationText } from '../../core/features/search/declarations.ts';
+import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
 import { parseSetting, type Setting } from '../../core/setting-table.ts';
@@ -13,11 +15,13 @@ import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import { neededMemoryText } from '../../runtime/memory/rule.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
+import { accountOf } from '../account.ts';
 import { EVICTS_AT_QUOTA, limitsForRedis, SETTINGS_OF_REDIS } from '../carried-settings.ts';
 import { TransferFailure } from '../failure.ts';
 import { isModuleType, SKIP_ADVICE } from '../follow/module-data.ts';
+import { partOfType } from '../listed-gaps.ts';
 import { KeyChanged } from '../pages.ts';
-import { type Part, whyTooLarge } from '../parts.ts';
+import { type Part, whyAltered, whyTooLarge } from '../parts.ts';
 import { adviseQuota, heldBytesOf, type KnownQuota } from '../quota-advice.ts';
 import { type Batch, CHANGED } from '../reader.ts';
 import { sendingTo, whyInvalid } from '../search-indexes.ts';
@@ -47,6 +51,7 @@ export class RedisCheck {
   /** The report's lines, by topic. The masters of a Redis Cluster mostly say the same. */
   readonly #lines = new Map<string, Set<string>>();
   #expiring = 0;
+  #whyNoMasters: string | null = null;
   /** The summed maxmemory of the masters, and the policy of the first that evicts. A cluster has one limit for all keys. */
   readonly #cache = { bytes: 0, policy: '' };
 
@@ -60,7 +65,7 @@ export class RedisCheck {
     // Without the right to INFO, the check still tells about the server in the URL.
     const masters = await origin.masters().catch(async (error) => {
       if (!(error instanceof TransferFailure) || error.exit === EXIT.UNAVAILABLE) throw error;
-      this.#add('unknown', `other masters: ${error.message}`);
+      this.#whyNoMasters = error.message;
       return [{ address: await origin.entry(), isInCluster: false }];
     });
     // The keys of an open slot may refuse to be read.
@@ -79,21 +84,39 @@ export class RedisCheck {
     }
   }
 
-  #add(topic: string, line: string, isObstacle = false): void {
+  /** `gap` is the part that a move would lack, or true for an obstacle that no flag accepts. */
+  #add(topic: string, line: string, gap: SourcePart | true | null = null): void {
     const lines = this.#lines.get(topic) ?? new Set();
-    if (isObstacle && !lines.has(line)) this.obstacles++;
+    if (gap !== null && !lines.has(line)) this.#countObstacle(gap);
     this.#lines.set(topic, lines.add(line));
+  }
+
+  #countObstacle(gap: SourcePart | true): void {
+    const account = accountOf(this.#progress);
+    if (gap !== true) account.miss({ part: gap, text: null });
+    if (gap === true || !account.allows(gap)) this.obstacles++;
   }
 
   async #checkSlots(): Promise<void> {
     await this.#origin.settledMasters().catch((error) => {
       if (!(error instanceof TransferFailure) || error.exit !== EXIT.NOT_AUTHORISED) throw error;
-      this.#add('unknown', `whether slots are moving: ${error.message}`, true);
+      this.#add('unknown', `whether slots are moving: ${error.message}`, 'masters');
     });
   }
 
   async #checkMaster(source: Source): Promise<void> {
-    const { first, others } = await source.open(this.#origin.access.password);
+    const { first, others, knowsOthers, isInCluster } = await source.open(
+      this.#origin.access.password,
+    );
+    if (this.#whyNoMasters !== null)
+      this.#add(
+        'unknown',
+        `other masters: ${this.#whyNoMasters}`,
+        isInCluster === false ? null : 'masters',
+      );
+    if (!knowsOthers)
+      this.#add('unknown', 'other databases: Redis refused INFO and SELECT', 'databases');
+    await source.select(0);
     const info = infoIn((await source.send([['INFO', 'everything']]))[0]!);
     const version = info.has('valkey_version')
       ? `Valkey ${info.get('valkey_version')}`
@@ -112,7 +135,7 @@ export class RedisCheck {
         this.#add(
           'stays',
           `${countText(keys, 'key')} of database ${index}; the last here is 15`,
-          true,
+          'databases',
         );
       } else if (keys > 0) await this.#checkKeys(source, index, keys);
     }
@@ -138,14 +161,14 @@ export class RedisCheck {
 
   /** Returns whether Redis has listed an index. */
   async #checkSearchIndexes(source: Source): Promise<boolean> {
-    const { declarations, gap } = await indexesOfRedis(sendingTo(source));
+    const { declarations, gaps } = await indexesOfRedis(sendingTo(source));
     for (const it of declarations) {
       const fault = whyInvalid(it);
       if (fault === null)
         this.#add('moves', `${declarationText(it, printable)}, but not in an RDB file`);
-      else this.#add('stays', `${declarationText(it, printable)}: ${fault}`, true);
+      else this.#add('stays', `${declarationText(it, printable)}: ${fault}`, SEARCH_DECLARATIONS);
     }
-    if (gap !== null) this.#add('unknown', gap);
+    for (const gap of gaps) this.#add('stays', gap, SEARCH_DECLARATIONS);
     return declarations.length > 0;
   }
 
@@ -156,9 +179,9 @@ export class RedisCheck {
       this.#add(
         'stays',
         `the module ${name}, with ${countText(indexes, 'index', 'indexes')}`,
-        true,
+        'module data',
       );
-    } else if (info.size === 0) this.#add('stays', `the module ${name}`, true);
+    } else if (info.size === 0) this.#add('stays', `the module ${name}`, 'module data');
     else
       this.#add(
         'stays',
@@ -221,7 +244,7 @@ export class RedisCheck {
 
   async #checkKeys(source: Source, database: number, total: number): Promise<void> {
     await source.select(database);
-    const reader = source.reader({ note: () => {} });
+    const reader = source.reader({ note: (text) => this.#add('unknown', text, 'keys') });
     let done = 0;
     for await (const batch of reader.batches(latin1Bytes('*'))) {
       await this.#checkBatch(batch, database);
@@ -235,13 +258,15 @@ export class RedisCheck {
   }
 
   async #checkBatch({ items, large, skipped }: Batch, database: number): Promise<void> {
+    const left = skipped.filter(({ reason }) => reason !== CHANGED);
     for (const { key, parts, expiry } of items) {
+      const reason = whyAltered(parts[0]!);
+      if (reason !== null) left.push({ key, type: parts[0]!.type, reason });
       const estimate = new QuotaEstimate();
       for (const part of parts) estimate.add(part);
       this.#count(key, isSketch(parts[0]!) ? 'HyperLogLog' : parts[0]!.type, estimate.bytes);
       if (expiry !== null) this.#expiring++;
     }
-    const left = skipped.filter(({ reason }) => reason !== CHANGED);
     for (const { key, type, parts } of large) {
       const estimate = new QuotaEstimate();
       let reason: string | null = null;
@@ -262,7 +287,7 @@ export class RedisCheck {
       this.#progress.print(
         `${'stays'.padEnd(10)}the ${typeName(type)} ${printable(key.subarray(0, 256))}${place}: ${reason}`,
       );
-      this.obstacles++;
+      this.#countObstacle(partOfType(type));
       if (isModuleType(type)) this.#add('follow', SKIP_ADVICE);
     }
   }

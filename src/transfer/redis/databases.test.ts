@@ -6,16 +6,19 @@ const ALL: Wish = { source: null, target: null };
 
 function plan(wish: Wish) {
   const first = { index: wish.source ?? 0, keys: 1 };
-  return planOf({ first, others, maySelect: true, notes: [] }, wish);
+  return planOf(
+    { first, others, knowsOthers: true, maySelect: true, isInCluster: false, notes: [] },
+    wish,
+  );
 }
 
 test.each([
   [ALL, '0>0 2>2', /^database 20 has 7 keys; .*\/20 .*--db$/],
-  [{ source: 1, target: null }, '1>0', /^database 2 .*\/2 to import them\n/],
-  [{ source: 1, target: 5 }, '1>5', /^database 2 /],
+  [{ source: 1, target: null }, '1>0', /^$/],
+  [{ source: 1, target: 5 }, '1>5', /^$/],
   [{ source: null, target: 5 }, '0>5', /^database 2 /],
 ])('%j copies %s and names the rest', (wish, pairs, left) => {
-  const { copies, notes } = plan(wish);
+  const { copies, gaps } = plan(wish);
   expect(copies.map(({ index, target }) => `${index}>${target}`).join(' ')).toBe(pairs);
-  expect(notes.join('\n')).toMatch(left);
+  expect(gaps.map(({ text }) => text).join('\n')).toMatch(left);
 });

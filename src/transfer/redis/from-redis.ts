@@ -1,11 +1,12 @@
-/** Copies the keys of a running Redis into a cluster. */
+/** Copies the keys of one running Redis into a cluster. */
 
 import { encodeUtf8 } from '../../base/text.ts';
-import { typeName } from '../../core/apply/data-types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { accountOf } from '../account.ts';
+import { listKey } from '../listed-gaps.ts';
 import { KeyChanged } from '../pages.ts';
-import { hasExpiringFields, type Part, whyTooLarge } from '../parts.ts';
+import { hasExpiringFields, type Part, whyAltered, whyTooLarge } from '../parts.ts';
 import {
   CHANGED,
   type Expiry,
@@ -17,93 +18,73 @@ import {
 import { findShortfall } from '../safety/counts.ts';
 import { reportShortfall } from '../safety/second-check.ts';
 import { earlierOf, earliestEnd } from '../safety/written-keys.ts';
-import { declareAll, noteUndeclared, ONLY_DATABASE_0, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime, differenceText } from './clocks.ts';
-import { planOf, type Survey, type Wish } from './databases.ts';
-import { indexesOfRedis } from './index-definitions.ts';
-import { CLUSTER_NODES, demandNoOpenSlot } from './slots.ts';
+import type { Plan } from './databases.ts';
 import type { Source } from './source.ts';
 import type { Target } from './target.ts';
 
 const NAME_BYTES_SHOWN = 40;
 
+/** The numbers of keys of all masters together. */
+export interface Tally {
+  total: number;
+  copied: number;
+  skipped: number;
+}
+
+/** The name of a database in messages and in the inventory. */
+export const placeOf = ({ name }: Source, index: number): string => `database ${index} of ${name}`;
+
 export class RedisImport {
-  copied = 0;
-  skipped = 0;
-  /** The number of search indexes and aliases that the cluster could not take. */
-  undeclared = 0;
   readonly #source: Source;
   readonly #target: Target;
+  readonly #tally: Tally;
   readonly #progress: Progress;
   readonly #reader: KeyReader;
-  #total = 0;
-  /** Redis' database that is being copied, or null during the first one. */
-  #database: number | null = null;
+  /** Redis' database that is being copied, or 0 during the first one. */
+  #database = 0;
   #knowsClocks = false;
   #hasNotedClocks = false;
   /** The shift of the fields' expiry times, or null until the clocks have been compared for fields. */
   #fieldShiftMs: number | null = null;
 
   /** The source and the target must already be open. */
-  constructor(source: Source, target: Target, progress: Progress) {
+  constructor(source: Source, target: Target, tally: Tally, progress: Progress) {
     this.#source = source;
     this.#target = target;
+    this.#tally = tally;
     this.#progress = progress;
     this.#reader = source.reader({
-      note: (text) => progress.say(`note: ${text}`),
+      note: (text) => accountOf(progress).miss({ part: 'keys', text, count: null }),
     });
   }
 
-  async run(survey: Survey, wish: Wish, pattern: string): Promise<void> {
-    const { connection } = this.#target;
-    await this.#demandNoOpenSlot();
-    const { copies, notes } = planOf(survey, wish);
-    for (const note of [...notes, ...survey.notes]) this.#progress.say(`note: ${note}`);
-    this.#total = copies.reduce((total, { keys }) => total + keys, 0);
-    this.#progress.say(`Redis has ${countText(this.#total, 'key')}`);
+  async run({ copies }: Plan, pattern: string): Promise<void> {
+    this.#target.clocksAgree = false;
     for (const [at, { index, keys, target }] of copies.entries()) {
       if (copies.length > 1) this.#progress.say(`database ${index}: ${countText(keys, 'key')}`);
       await this.#source.select(index);
-      connection.database = target;
-      this.#database = at === 0 ? null : index;
-      if (index === 0 && pattern === '*') await this.#copySearchIndexes(target);
+      this.#target.connection.database = target;
+      this.#database = at === 0 ? 0 : index;
       const shortfall = await findShortfall(
         () => this.#reader.count(encodeUtf8(pattern), this.#progress),
         () => this.#copyDatabase(pattern),
       );
-      const place = `database ${index} of ${this.#source.name}`;
-      this.skipped += reportShortfall(shortfall, place, this.#progress);
+      reportShortfall(shortfall, placeOf(this.#source, index), this.#progress);
+      accountOf(this.#progress).bring('databases', placeOf(this.#source, index));
     }
-    await this.#demandNoOpenSlot();
-    await this.#target.written.demandPresent(connection, this.#progress);
-  }
-
-  async #copySearchIndexes(database: number): Promise<void> {
-    const { declarations, gap } = await indexesOfRedis(sendingTo(this.#source));
-    if (gap !== null) this.#progress.say(`note: ${gap}`);
-    if (database !== 0) return noteUndeclared(declarations, ONLY_DATABASE_0, this.#progress);
-    this.undeclared = await declareAll(
-      sendingTo(this.#target.connection),
-      declarations,
-      this.#progress,
-    );
-  }
-
-  /** A server that is in no Redis Cluster answers with an error, which names no slot. */
-  async #demandNoOpenSlot(): Promise<void> {
-    demandNoOpenSlot(this.#source.name, (await this.#source.send([CLUSTER_NODES]))[0]!);
   }
 
   /** Copies the selected database, and returns the number of keys read. */
   async #copyDatabase(pattern: string): Promise<number> {
-    const before = this.copied + this.skipped;
+    const before = this.#tally.copied + this.#tally.skipped;
     for await (const { items, large, skipped } of this.#reader.batches(encodeUtf8(pattern))) {
       await this.#copySmall(await this.#adapted(items));
       for (const each of skipped) this.#skip(each);
       for (const each of large) await this.#copyLarge(each);
       this.#progress.show(this.#counts, 0, 0);
     }
-    return this.copied + this.skipped - before;
+    return this.#tally.copied + this.#tally.skipped - before;
   }
 
   #noteWritten(key: Uint8Array, expiry: Expiry | null, fieldsEndAt: number | null): Promise<void> {
@@ -113,7 +94,8 @@ export class RedisImport {
   }
 
   get #counts(): string {
-    return `copied ${this.copied} of about ${countText(this.#total, 'key')}, skipped ${this.skipped}`;
+    const { total, copied, skipped } = this.#tally;
+    return `copied ${copied} of about ${countText(total, 'key')}, skipped ${skipped}`;
   }
 
   /** Gives the hashes whose fields expire the times of the cluster's clock. */
@@ -154,14 +136,17 @@ export class RedisImport {
     let longest: Item | null = null;
     if (expiring.length > 0) {
       longest = expiring.reduce((best, item) => (leftMs(item) > leftMs(best) ? item : best));
-      await this.#target.write([longest], () => this.copied++);
+      await this.#target.write([longest], () => this.#tally.copied++);
       await this.#compareClocks(longest.key);
     }
     await this.#target.write(items, (item) => {
-      if (item !== longest) this.copied++;
+      if (item !== longest) this.#tally.copied++;
     });
     for (const { key, parts, expiry } of items) {
       await this.#noteWritten(key, expiry, earliestEnd(null, parts[0]!));
+      const reason = whyAltered(parts[0]!);
+      if (reason !== null)
+        listKey(this.#progress, { key, type: parts[0]!.type, reason }, this.#database);
     }
   }
 
@@ -193,12 +178,9 @@ export class RedisImport {
       return await upload.abandon();
     }
     await upload.finish(this.#target.expiryOf(expiry));
-    this.copied++;
+    this.#tally.copied++;
     await this.#noteWritten(key, expiry, fieldsEndAt);
     await this.#correctExpiry(key, expiry);
-    if (type === 'list' && count !== length) {
-      this.#progress.say(`note: the list ${name} ${CHANGED}; elements may be missing or repeated`);
-    }
   }
 
   /** If this is the first key with an expiry, it was written before the clocks were known. */
@@ -220,10 +202,8 @@ export class RedisImport {
     this.#noteClocks(ahead);
   }
 
-  #skip({ key, type, reason }: Skipped): void {
-    this.skipped++;
-    const cells = [printable(key), printable(Buffer.from(typeName(type))), reason];
-    if (this.#database !== null) cells.push(`database ${this.#database}`);
-    this.#progress.print(cells.join('\t'));
+  #skip(skipped: Skipped): void {
+    this.#tally.skipped++;
+    listKey(this.#progress, skipped, this.#database);
   }
 }

@@ -12,9 +12,11 @@ import { addressText } from '../../client/address.ts';
 import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
 import { type Change, isMigration } from '../../core/features/replayed/stream-words.ts';
 import { bytesOfWords, commandsBetween } from '../../core/features/search/declarations.ts';
+import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
-import { isPassing, notesOn, TransferFailure, unlessPassing } from '../failure.ts';
+import { accountOf } from '../account.ts';
+import { demandWhole, isPassing, notesOn, TransferFailure, unlessPassing } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
 import { CommandStream, type Filter, isFlush } from '../follow/command-stream.ts';
 import type { Fence } from '../follow/fence.ts';
@@ -38,7 +40,7 @@ import { demandKeys } from '../safety/second-check.ts';
 import type { SourceWatch } from '../safety/secured-sources.ts';
 import { sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
-import { indexesOfRedis, type RedisIndexes } from './index-definitions.ts';
+import { indexesOfRedis, type RedisIndexes, reportIndexGaps } from './index-definitions.ts';
 import { withExactTimes } from './old-expiry.ts';
 import type { Master, RedisOrigin } from './origin.ts';
 import { LinkLost, psyncRefusalOf, ReplicaLink } from './replica-link.ts';
@@ -68,7 +70,7 @@ export interface Following {
 export async function followRedis(following: Following, progress: Progress) {
   const { origin, fence, isForced, logins } = following;
   await checkSource(origin, fence, progress);
-  await demandIndexesFit(origin, fence);
+  await demandMovable(origin, fence, progress, 'Nothing was copied.');
   const feed: Feed = {
     origin,
     retryMs: RETRY_MS,
@@ -190,10 +192,13 @@ class RedisAttempt implements Attempt {
    * Redis still has the same. Returns the commands that declare them, each with its group.
    */
   async #indexesOfSnapshot(before: RedisIndexes) {
-    const { declarations, gap } = await this.#readIndexes();
+    const now = await this.#readIndexes();
+    const { declarations } = now;
     if (commandsBetween(before.declarations, declarations).length > 0)
       throw new StartOver('a search index has changed during the snapshot.', true);
-    if (gap !== null) this.#progress.say(`note: ${gap}`);
+    if (!accountOf(this.#progress).allows(SEARCH_DECLARATIONS))
+      reportIndexGaps(now, this.#progress);
+    demandWhole(this.#progress);
     const { ring } = this.#sink.fence;
     return declarations.map((it) => [groupFor(ring, it), bytesOfWords(it)] as const);
   }
@@ -223,17 +228,19 @@ class RedisAttempt implements Attempt {
     if (this.#masters[0]!.isInCluster) this.#demandSame(await this.#origin.tips());
     const indexes = await this.#indexesOfSnapshot(indexesBefore);
     await this.#empty(snapshots.map(({ mark }) => mark.history));
-    for (const [group, words] of indexes) this.#sink.write(group, words, 0);
+    const knowsIndexes = indexes.length > 0 || accountOf(progress).allows(SEARCH_DECLARATIONS);
     let keys = 0;
     for (const [at, { handle, mark }] of snapshots.entries()) {
       const file = await RdbFile.of(handle);
       if (file === null) throw new TransferFailure(EXIT.ERROR, "Redis' snapshot is no RDB file.");
       mark.database = await file.selectedDatabase().catch(throwFault);
       const { skipsModuleData } = this.#origin;
-      const parts = { withLibraries: at === 0, knowsIndexes: indexes.length > 0, skipsModuleData };
+      const parts = { withLibraries: at === 0, knowsIndexes, skipsModuleData };
       keys += await loadSnapshot(this.#sink, file, progress, parts).catch(throwFault);
       await handle.close();
     }
+    // An index would count each key's work against the limit of its request, so the keys come first.
+    for (const [group, words] of indexes) this.#sink.write(group, words, 0);
     await this.#sink.drain();
     await demandKeys(this.#sink.fence, keys);
     progress.say(`copied ${countText(keys, 'key')}; following the changes`);
@@ -386,11 +393,19 @@ function throwFault(error: unknown): never {
   );
 }
 
-/** Throws if a search index of Redis would span several groups. */
-async function demandIndexesFit(origin: RedisOrigin, fence: Fence): Promise<void> {
-  const [master] = await origin.masters();
-  const { declarations } = await origin.using(master!.address, (redis) =>
-    indexesOfRedis(sendingTo(redis)),
-  );
-  for (const words of declarations) groupFor(fence.ring, words);
+/**
+ * Throws if Redis has or may have masters or search indexes that the cluster would lack. The start of a
+ * move and its cut-over both ask this. `effect` is a sentence on what a refusal means.
+ */
+export async function demandMovable(
+  origin: RedisOrigin,
+  fence: Fence,
+  progress: Progress,
+  effect: string,
+): Promise<void> {
+  const [master] = await origin.settledMasters();
+  const indexes = await origin.using(master!.address, (redis) => indexesOfRedis(sendingTo(redis)));
+  for (const words of indexes.declarations) groupFor(fence.ring, words);
+  reportIndexGaps(indexes, progress);
+  demandWhole(progress, effect);
 }

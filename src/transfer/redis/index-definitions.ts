@@ -3,22 +3,27 @@
  * so they are put together from FT.INFO. What a cluster does not support stays in the words, so that
  * it is refused by name.
  */
-import { EXIT } from '../../base/exit.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Declaration, declarationsIn } from '../../core/features/search/declarations.ts';
+import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import type { Progress } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
-import { TransferFailure } from '../failure.ts';
+import { accountOf } from '../account.ts';
 import type { Send } from '../search-indexes.ts';
+import { infoIn } from './survey.ts';
 
 export interface RedisIndexes {
   readonly declarations: readonly Declaration[];
-  /** What Redis did not tell, as a sentence. Null: the declarations are complete. */
-  readonly gap: string | null;
+  /** What the declarations lack, or may lack. Each is a sentence. */
+  readonly gaps: readonly string[];
+  /** Valkey has indexes in each database. Redis lists those of database 0 in all. */
+  readonly areOfDatabase: boolean;
 }
 
-const NO_ALIASES = 'Redis does not list the aliases of search indexes. Add them with FT.ALIASADD';
+const NO_ALIASES =
+  'Redis does not list the aliases of search indexes. If it has any, add them with FT.ALIASADD';
 
 /** Each entry of `index_definition` with its option in FT.CREATE, and the value that needs no option. */
 const RULE_OPTIONS = [
@@ -31,34 +36,77 @@ const RULE_OPTIONS = [
   ['payload_field', 'PAYLOAD_FIELD', '__payload'],
 ] as const;
 
-/** The other options of a vector have the same name in FT.INFO and in FT.CREATE. */
-const VECTOR_OPTIONS = new Map([['data_type', 'TYPE']]);
+/** Valkey's options for text: the entry in FT.INFO, the option, and the value that needs no option. */
+const TEXT_OPTIONS = [
+  ['punctuation', 'PUNCTUATION', ',.<>{}[]"\':;!@#$%^&*()-+=~/\\|?'],
+  ['with_offsets', 'NOOFFSETS', '1'],
+  ['min_stem_size', 'MINSTEMSIZE', '4'],
+  ['language', 'LANGUAGE', 'english'],
+] as const;
 
+/** The options of an attribute that have another name in FT.CREATE than in FT.INFO. */
+const RENAMED = new Map([
+  ['data_type', 'TYPE'],
+  ['dimensions', 'DIM'],
+  ['WITH_SUFFIX_TRIE', 'WITHSUFFIXTRIE'],
+  ['NO_STEM', 'NOSTEM'],
+]);
+const optionOf = (entry: string): string => RENAMED.get(entry) ?? entry.toUpperCase();
+
+/** The entries of Valkey's attributes that are measurements, and no options. */
+const FIGURES = ['user_indexed_memory', 'size', 'capacity'];
+/** Valkey gives these flags a value of 0 or 1. */
+const FLAGS = ['CASESENSITIVE', 'WITHSUFFIXTRIE', 'NOSTEM', 'SORTABLE', 'UNF'];
+
+const HEAD_WORDS = 6;
+
+/** Reads those of the selected database. */
 export async function indexesOfRedis(send: Send): Promise<RedisIndexes> {
+  const found = { declarations: [] as Declaration[], gaps: [] as string[], areOfDatabase: false };
   const names = await send(['FT._LIST']);
-  if (names.kind === '-') {
-    const gap = `search indexes are not copied, if Redis has any. It refused FT._LIST: ${errorIn(names)}`;
-    return { declarations: [], gap: codeOf(names) === 'UNKNOWN_COMMAND' ? null : gap };
-  }
-  if (names.items.length === 0) return { declarations: [], gap: null };
+  if (codeOf(names) === 'UNKNOWN_COMMAND') return found;
+  const total = infoIn(await send(['INFO', 'everything'])).get('search_number_of_indexes');
+  if (names.kind === '-' && total !== '0')
+    found.gaps.push(`Redis may have search indexes. It refused FT._LIST: ${errorIn(names)}`);
+  else if (Number(total) > names.items.length)
+    found.gaps.push(
+      'Redis has search indexes in other databases, and a cluster only in database 0',
+    );
+  if (names.items.length === 0) return found;
   // Another cluster of ours has this command.
   const exact = await send(['FT._DEFINITIONS']);
-  if (exact.kind !== '-') return { declarations: declarationsIn(exact), gap: null };
-  const declarations: Declaration[] = [];
-  let gap: string | null = null;
+  if (exact.kind !== '-') return { ...found, declarations: declarationsIn(exact) };
   for (const name of textsIn(names).sort()) {
     const bytes = latin1Bytes(name);
     const info = await send(['FT.INFO', bytes]);
     if (info.kind === '-') {
-      const message = `Redis refused FT.INFO ${printable(bytes)}: ${errorIn(info)}`;
-      throw new TransferFailure(EXIT.ERROR, message);
+      found.gaps.push(`Redis refused FT.INFO ${printable(bytes)}: ${errorIn(info)}`);
+      continue;
     }
-    declarations.push(declarationOf(name, info));
+    found.declarations.push(declarationOf(name, info));
+    const isValkey = entriesIn(info).has('state');
+    found.areOfDatabase = isValkey;
     const aliases = await send(['FT.ALIASLIST', bytes]);
-    if (aliases.kind === '-') gap = NO_ALIASES;
-    for (const alias of textsIn(aliases).sort()) declarations.push(['FT.ALIASADD', alias, name]);
+    const synonyms = await send(['FT.SYNDUMP', bytes]);
+    for (const alias of textsIn(aliases).sort())
+      found.declarations.push(['FT.ALIASADD', alias, name]);
+    // Redis had aliases before it could list them. Valkey has neither aliases nor synonyms.
+    if (aliases.kind === '-' && !isValkey && !found.gaps.includes(NO_ALIASES))
+      found.gaps.push(NO_ALIASES);
+    const subject = `the search index ${printable(bytes)}`;
+    if (synonyms.items.length > 0)
+      found.gaps.push(`${subject} has synonyms, which a cluster cannot hold`);
+    else if (synonyms.kind === '-' && codeOf(synonyms) !== 'UNKNOWN_COMMAND')
+      found.gaps.push(
+        `${subject} may have synonyms. Redis refused FT.SYNDUMP: ${errorIn(synonyms)}`,
+      );
   }
-  return { declarations, gap };
+  return found;
+}
+
+export function reportIndexGaps({ gaps }: RedisIndexes, progress: Progress): void {
+  for (const text of gaps)
+    accountOf(progress).miss({ part: SEARCH_DECLARATIONS, text, count: null });
 }
 
 const errorIn = (reply: RespReply): string => escapeControls(textOf(reply)!);
@@ -87,22 +135,41 @@ function declarationOf(name: string, reply: RespReply): Declaration {
   if (textAt('indexes_all') === 'true') words.push('INDEXALL', 'ENABLE');
   words.push('PREFIX', ...counted(textsIn(rule.get('prefixes'))));
   words.push(...textsIn(info.get('index_options')));
-  const stopWords = info.get('stopwords_list');
+  for (const [entry, option, usual] of TEXT_OPTIONS) {
+    const text = info.has(entry) ? textOf(info.get(entry)!)! : usual;
+    if (text.toLowerCase() !== usual) words.push(option, text);
+  }
+  const stopWords = info.get('stopwords_list') ?? info.get('stop_words');
   if (stopWords !== undefined) words.push('STOPWORDS', ...counted(textsIn(stopWords).sort()));
   const attributes = info.get('attributes')?.items ?? [];
-  return [...words, 'SCHEMA', ...attributes.flatMap((it) => attributeWords(textsIn(it)))];
+  return [...words, 'SCHEMA', ...attributes.flatMap((it) => attributeWords(asInRedis(it)))];
+}
+
+/** Returns an attribute's words as Redis reports them. Valkey adds figures, and nests a vector's options. */
+function asInRedis({ items }: RespReply): string[] {
+  const words: string[] = [];
+  let algorithm: string[] = [];
+  const add = (entries: readonly RespReply[]): void => {
+    for (let at = 0; at < entries.length; at += 2) {
+      const [entry, value] = [textOf(entries[at]!) ?? '', entries[at + 1]];
+      const text = (value && textOf(value)) ?? '';
+      if (value?.kind === '*') add(value.items);
+      else if (entry === 'name' || entry === 'algorithm') algorithm = ['algorithm', text];
+      else if (FLAGS.includes(optionOf(entry)) && ['0', '1'].includes(text))
+        words.push(...(text === '1' ? [optionOf(entry)] : []));
+      else if (value === undefined || FLAGS.includes(entry) || /^(NO)?INDEX/.test(entry)) {
+        words.push(entry);
+        at--;
+      } else if (!FIGURES.includes(entry)) words.push(entry, text);
+    }
+  };
+  add(items);
+  return words.toSpliced(HEAD_WORDS, 0, ...algorithm);
 }
 
 /** An attribute has `identifier`, `attribute` and `type` with their values, then options, then flags. */
-function attributeWords([
-  ,
-  identifier = '',
-  ,
-  name = '',
-  ,
-  type = '',
-  ...rest
-]: string[]): string[] {
+function attributeWords(words: string[]): string[] {
+  const [, identifier = '', , name = '', , type = '', ...rest] = words;
   const head = [identifier, ...(name === identifier ? [] : ['AS', name]), type];
   if (type === 'VECTOR') return [...head, ...vectorWords(rest)];
   // A tag in JSON has no separator unless one was given.
@@ -113,8 +180,6 @@ function attributeWords([
 function vectorWords([, algorithm = '', ...rest]: string[]): string[] {
   const flagsAt = rest.findIndex((word, at) => at % 2 === 0 && word.startsWith('INDEX'));
   const pairs = flagsAt < 0 ? rest : rest.slice(0, flagsAt);
-  const options = pairs.map((word, at) =>
-    at % 2 === 0 ? (VECTOR_OPTIONS.get(word) ?? word.toUpperCase()) : word,
-  );
+  const options = pairs.map((word, at) => (at % 2 === 0 ? optionOf(word) : word));
   return [algorithm, ...counted(options), ...rest.slice(pairs.length)];
 }

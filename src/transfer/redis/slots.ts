@@ -13,8 +13,8 @@ import { fieldOf } from './survey.ts';
 
 export const CLUSTER_NODES = ['CLUSTER', 'NODES'];
 export const OPEN_SLOTS_UNCHECKED =
-  "warning: the source's user may not run CLUSTER NODES, so keys in a slot that is moving can be " +
-  'missed. Give the user +cluster|nodes, or run `redis-cli --cluster check` before the cut-over.';
+  "the source's user may not run CLUSTER NODES, so keys in a slot that is moving can be " +
+  'missed. Give the user +cluster|nodes';
 const WORDS_BEFORE_SLOTS = 8;
 const UNREACHABLE_FLAGS = ['fail', 'noaddr', 'handshake'];
 

@@ -8,7 +8,7 @@ import { KeyReader, type ReaderOptions } from '../reader.ts';
 import { lossOf, refusalOf } from './advice.ts';
 import { clockByField, clockByKey, clockByTime, type Reading } from './clocks.ts';
 import type { Database, Survey } from './databases.ts';
-import { databasesIn, notesOf } from './survey.ts';
+import { databasesIn, infoIn, isClusterNode } from './survey.ts';
 import type { RedisUrl } from './url.ts';
 
 /** Without INFO, each database costs a round trip. */
@@ -45,10 +45,10 @@ export class Source {
     const first = { index: this.#database, keys: Number(textOf(size!)) };
     let all = info!.kind === '-' ? null : databasesIn(info!);
     if (database === null) all ??= await this.#probeDatabases();
-    notes.push(...notesOf({ info: info!, hello: hello! }, all !== null));
+    const isInCluster = isClusterNode(infoIn(info!), hello!);
     const others = (all ?? []).filter(({ index }) => index !== first.index);
     const maySelect = others.length === 0 || (await this.#trySelect(others[0]!.index)) === null;
-    return { first, others, maySelect, notes };
+    return { first, others, knowsOthers: all !== null, maySelect, isInCluster, notes };
   }
 
   async select(database: number): Promise<void> {
@@ -96,7 +96,8 @@ export class Source {
     const found: Database[] = [];
     for (let index = 1; index < PROBED_DATABASES_MAX; index++) {
       const error = await this.#trySelect(index);
-      if (error !== null) return index > 1 || /out of range/.test(error) ? found : null;
+      if (error !== null)
+        return index > 1 || /out of range|not allowed in cluster/.test(error) ? found : null;
       const [size] = await this.ask([['DBSIZE']]);
       const keys = Number(textOf(size!));
       if (keys > 0) found.push({ index, keys });

@@ -25,21 +25,13 @@ export function fieldOf(reply: RespReply, name: string): string | null {
   return value === undefined ? null : textOf(value);
 }
 
-/** Every user may call HELLO, but INFO is not among the rights of `+@read`. */
-export function notesOf(
-  { info, hello }: { info: RespReply; hello: RespReply },
-  knowsDatabases: boolean,
-): string[] {
-  const text = textOf(info) ?? '';
-  const notes: string[] = [];
+/**
+ * Whether other servers have a share of the keys. Null: the server does not tell. Every user may call
+ * HELLO, but INFO is not among the rights of `+@read`. Each node of our own clusters serves all keys.
+ */
+export function isClusterNode(info: Info, hello: RespReply): boolean | null {
+  if (info.has('apex_quota')) return false;
+  if (info.has('cluster_enabled')) return info.get('cluster_enabled') === '1';
   const mode = fieldOf(hello, 'mode');
-  if (/^cluster_enabled:1/m.test(text) || mode === 'cluster') {
-    notes.push('this is one node of a Redis Cluster; import each of its masters');
-  }
-  if (!knowsDatabases) {
-    const cluster = mode === null ? ', or whether this is one node of a Redis Cluster' : '';
-    const cause = text.startsWith('NOPERM') ? 'the user lacks the right +info' : text.trimEnd();
-    notes.push(`could not check for keys in other databases${cluster}. INFO was refused: ${cause}`);
-  }
-  return notes;
+  return mode === null && info.size === 0 ? null : mode === 'cluster';
 }

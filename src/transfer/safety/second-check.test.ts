@@ -14,6 +14,7 @@ import * as restoring from '../../cli/restore.ts';
 import { runCaptured } from '../../cli/testing/captured.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
+import { accountOf } from '../account.ts';
 import { ClusterConnection } from '../connection.ts';
 import { withOutput } from '../files/output-file.ts';
 import { CommandSink } from '../follow/sink.ts';
@@ -67,7 +68,8 @@ test('neither a key that a client has removed nor a missing TMPDIR fails an impo
   vi.stubEnv('TMPDIR', join(node.directory, 'missing'));
   for (const [, key] of SETS) await written.add(0, Buffer.from(key!), null);
   await written.demandPresent(connection, progress);
-  expect(progress.lines.join()).toMatch(/(clients have removed.*){2}could not check.*TMPDIR/);
+  expect(progress.lines.join()).toMatch(/(clients have removed.*){2}/);
+  expect(accountOf(progress).verdict()).toBeNull();
 });
 
 test.each(['jsonl', 'csv'])(

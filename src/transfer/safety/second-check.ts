@@ -2,6 +2,7 @@
 import { EXIT } from '../../base/exit.ts';
 import { ETCD } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
+import { accountOf } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import type { Followed } from '../follow/origin.ts';
@@ -80,18 +81,10 @@ export async function demandKeys(target: Fence, keys: number): Promise<void> {
   throw new TransferFailure(EXIT.ERROR, `${cause} Start again.`);
 }
 
-/** Says what a scan has missed at `place`, and returns the number of keys that count as skipped. */
-export function reportShortfall(
-  found: Shortfall | null,
-  place: string,
-  progress: Progress,
-): number {
-  if (found === null) return 0;
+/** Reports what a scan has missed at `place` as a gap. */
+export function reportShortfall(found: Shortfall | null, place: string, progress: Progress): void {
+  if (found === null) return;
   const cause = `${place} counts ${countText(found.keys, 'key')} more than were read`;
-  progress.say(
-    found.isCertain
-      ? `${cause}; stop the writers, and repeat the command`
-      : `note: ${cause}, while keys come and go`,
-  );
-  return found.isCertain ? found.keys : 0;
+  const text = `${cause}; stop the writers, and repeat the command`;
+  accountOf(progress).miss({ part: 'keys', text, count: found.isCertain ? found.keys : null });
 }

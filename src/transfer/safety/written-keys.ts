@@ -6,13 +6,12 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
-import { EXIT } from '../../base/exit.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { accountOf } from '../account.ts';
 import type { ClusterConnection } from '../connection.ts';
-import { TransferFailure } from '../failure.ts';
 import { openScratchFile } from '../files/scratch-file.ts';
 import { hasExpiringFields, type Part } from '../parts.ts';
 import { fieldOf, infoIn } from '../redis/survey.ts';
@@ -80,13 +79,18 @@ export class WrittenKeys {
     });
   }
 
-  /** Throws TransferFailure if a key is gone that has not expired, and may have been evicted. */
+  /** Reports a gap for the keys that are gone or cannot be checked, unless the cluster has evicted none. */
   async demandPresent(cluster: ClusterConnection, progress: Progress): Promise<void> {
-    if (this.#fault !== null) {
-      return progress.say(
-        `note: could not check the written keys, for lack of a temporary file: ${this.#fault}`,
-      );
-    }
+    const report = async (cause: string, count: number | null): Promise<void> => {
+      const remedy = 'Unless a client has removed them, raise maxmemory and repeat the command.';
+      if (await mayHaveEvicted(cluster)) {
+        const text = `${cause}. It may have evicted keys. ${remedy}`;
+        accountOf(progress).miss({ part: 'keys', text, count });
+      } else if (count !== null)
+        progress.say(`note: ${cause}. It has evicted none, so clients have removed them`);
+    };
+    if (this.#fault !== null)
+      return await report(`could not check the cluster without a file: ${this.#fault}`, null);
     let [asked, refused, gone, example] = [0, 0, 0, ''];
     for await (const page of this.#pages()) {
       for (const [database, rows] of Map.groupBy(page, (row) => row[0])) {
@@ -103,18 +107,10 @@ export class WrittenKeys {
       asked += page.length;
       progress.show('checking the written keys', asked, this.#count);
     }
-    if (refused > 0) {
-      progress.say(
-        `note: could not check ${countText(refused, 'key')}: the cluster refused EXISTS`,
-      );
-    }
-    if (gone === 0) return;
-    const cause = `the cluster no longer has ${gone} of the ${this.#count} written keys, such as ${example}.`;
-    if (!(await mayHaveEvicted(cluster))) {
-      return progress.say(`note: ${cause} It has evicted none, so clients have removed them`);
-    }
-    const remedy = 'Unless a client has removed them, raise maxmemory and repeat the command.';
-    throw new TransferFailure(EXIT.ERROR, `${cause} ${remedy}`);
+    if (refused > 0)
+      await report(`the cluster refused EXISTS for ${countText(refused, 'written key')}`, null);
+    const cause = `the cluster no longer has ${gone} of the ${this.#count} written keys, such as ${example}`;
+    if (gone > 0) await report(cause, gone);
   }
 
   async close(): Promise<void> {

@@ -9,6 +9,7 @@ import type { WholeType } from '../data-type.ts';
 import { JSON_DOCUMENT, storeText, textOf } from './document.ts';
 import { compactText } from './parse.ts';
 import { convertPayload, READERS, TEXT_ID } from './rdb.ts';
+import { whyRounded } from './rounding.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';
 
 function* restore(json: Uint8Array, keys: KeySpace): Job<Collection | string> {
@@ -56,6 +57,7 @@ export const JSON_COPIES: WholeType = {
   bytesOf: (document) => viewOf(textOf(document)),
   restore,
   whyInvalid,
+  whyAltered: whyRounded,
   readCommand: 'JSON.GET',
   writeCommand: (key, json) => ['JSON.SET', key, '$', json],
   comparable,

@@ -112,7 +112,7 @@ test('a fault is named with its place before anything is written, and a cut tail
   expect(await node.run('DBSIZE')).toBe(0);
 
   expect(await kv(node, 'import open --skip-cut-tail')).toEqual({
-    exit: 1,
+    exit: 0,
     listed: 'open\tcut tail\t42 bytes from byte 27 on\n',
     said: 'replayed 0 keys and 1 command; skipped a cut tail\n',
   });

@@ -178,7 +178,7 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
   expect(await kv(node, 'import a.rdb')).toEqual({
     exit: 1,
     listed,
-    said: 'imported 1 key, and left out 1 that had expired; skipped 6\n',
+    said: expect.stringMatching(/had expired; skipped 6\n.*module data \(3\), keys \(3\)/),
   });
   expect(Object.keys(await dump(node.client))).toEqual(['0 a']);
   expect(await kv(node, 'import a.rdb --match a')).toMatchObject({ exit: 0, listed: '' });

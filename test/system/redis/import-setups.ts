@@ -64,7 +64,7 @@ function otherClocks({ folder }: Place): Promise<string> {
       await ask(redis, ['SET', 'session', 'v', 'PX', `${HOUR_MS}`]);
       await withShiftedNode(shiftMs, folder, async (to) => {
         const said = new RegExp(`clock is 7[12]\\d\\d s ${word} Redis' clock.*\ncopied 1 key`);
-        const line = `import redis://${name}:secret@${addressText(redis)}`;
+        const line = `import redis://${name}:secret@${addressText(redis)}/0`;
         await expectAll({ to, folder }, [[line, EXIT.OK, said]]);
         const leftMs = Number((await ask(to, ['PTTL', 'session']))[0]);
         assert.ok(leftMs > HOUR_MS / 2 && leftMs <= HOUR_MS, `${leftMs} ms remain`);
@@ -105,13 +105,13 @@ function logins(place: Place): Promise<string> {
       [`import redis://main-secret@${at}`, EXIT.OK, /^Redis has 1 key\ncopied 1 key/],
       [
         `REDISCLI_AUTH=secret import redis://reader@${at}`,
-        EXIT.OK,
-        /other databases\. INFO.*\+info/,
+        EXIT.ERROR,
+        /other databases.*\+info.*--allow-missing databases/s,
       ],
       [`import redis://wrong-secret@${at}`, EXIT.NOT_AUTHORISED, /WRONGPASS.*Check the user/],
       [`import redis://reader:secret@${at}/1`, EXIT.NOT_AUTHORISED, /needs the right \+select/],
       [`import redis://narrow:secret@${at}`, EXIT.NOT_AUTHORISED, /needs the right ~\*/],
-      [`import redis://exact:secret@${at}`, EXIT.OK, /could not check Redis' clock.*\+pttl/],
+      [`import redis://exact:secret@${at}/0`, EXIT.OK, /could not check Redis' clock.*\+pttl/],
     ]);
     assert.ok(Number((await ask(place.to, ['TTL', 'login']))[0]) > 1800);
     return 'logins';
@@ -124,8 +124,9 @@ function databases(place: Place): Promise<string> {
     for (const index of ['0', '3', '20']) await ask(redis, ['SELECT', index], ['SET', 'db', index]);
     const at = addressText(redis);
     await expectAll(place, [
-      [`import redis://fixed:secret@${at}`, EXIT.OK, /database 3 has.*\+select.*copied 1 key/s],
-      [`import redis://blind:secret@${at}`, EXIT.OK, /^note: database 20 .*--db\nRedis has 2 keys/],
+      [`import redis://fixed:secret@${at}`, EXIT.ERROR, /database 3 has.*\+select.*copied 1 key/s],
+      [`import redis://blind:secret@${at}`, EXIT.ERROR, /^database 20 .*--db\nRedis has 2 keys/],
+      [`import redis://${at} --allow-missing databases`, EXIT.OK, /^database 20 /],
     ]);
     const got = await ask(place.to, ['GET', 'db'], ['SELECT', '3'], ['GET', 'db']);
     assert.deepEqual(got, ['0', 'OK', '3']);
@@ -188,13 +189,14 @@ async function redisCluster(place: Place): Promise<string> {
         const [a] = await ask(first, ['SET', 'a', 'v', 'PXAT', '4000000000123']);
         return a === 'OK' && (await ask(second, ['SET', 'b', 'v']))[0] === 'OK';
       });
-      const said = /one node of a Redis Cluster; import each.*\nnote: could not check.*\+info/;
+      const said = /one node of a Redis Cluster.*\+info.*--allow-missing masters/s;
       await expectAll(place, [
-        [`import redis://reader:secret@${addressText(first)}`, EXIT.OK, said],
+        [`import redis://reader:secret@${addressText(first)}/0`, EXIT.ERROR, said],
+        [`import redis://${addressText(first)}`, EXIT.OK, /2 keys on 2 masters/],
       ]);
       const got = await ask(place.to, ['PEXPIRETIME', 'a'], ['GET', 'b']);
-      assert.deepEqual(got, ['4000000000123', null]);
-      return 'one master of a Redis Cluster';
+      assert.deepEqual(got, ['4000000000123', 'v']);
+      return 'a Redis Cluster';
     }),
   );
 }

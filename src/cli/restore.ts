@@ -27,11 +27,13 @@ import { HttpCaller } from '../client/http-caller.ts';
 import { revisionsText } from '../client/trail.ts';
 import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
+import { SEARCH_DECLARATIONS } from '../core/features/search/holding.ts';
 import { assignmentsIn, type SettingValues, settingText } from '../core/setting-table.ts';
 import { listText } from '../operator/groups/texts.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
+import { accountOf } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../transfer/safety/open-copy.ts';
 import { WrittenKeys } from '../transfer/safety/written-keys.ts';
@@ -159,7 +161,10 @@ export function register(program: Command): void {
       ).conflicts(['keepUsers', 'match', 'prefix']),
     )
     .option(OPEN_COPY_FLAG, OPEN_COPY_HELP)
-    .option('--keep-etcd-leases', "restore etcd's leases and their keys, each with its whole TTL")
+    .option(
+      '--keep-etcd-leases',
+      "with --match or --prefix: also restore etcd's leases and their keys, as a whole restore does",
+    )
     .addOption(
       new Option(
         '--skip-refused-indexes',
@@ -258,8 +263,8 @@ async function restore(
         trustsClock: flags.trustClock === true,
         keepsUsers: flags.keepUsers === true,
         takesOldUsers: flags.oldUsers === true,
-        keepsEtcdLeases: flags.keepEtcdLeases === true,
-        skipsRefusedIndexes: flags.skipRefusedIndexes === true,
+        skipsRefusedIndexes:
+          flags.skipRefusedIndexes === true || accountOf(progress).allows(SEARCH_DECLARATIONS),
       };
       reportWhole(
         await restoreWhole({ ...job, ...choices, changeSettings, secure }),

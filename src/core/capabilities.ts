@@ -198,6 +198,8 @@ const FIRST_LEVELS = {
   loadingAfterRaise: 8,
   /** JSON.MERGE, JSON.MSET, and indexes beyond the ends of a JSON array act as in Redis. */
   jsonAsInRedis: 8,
+  /** A restore or a standby takes whatever its source has accepted, also with search indexes, and starts without held pops. A standby can remove one of etcd's leases. */
+  wholeCopies: 8,
 };
 
 /** The first feature level that has each capability. */

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { encodeCommandList } from '../core/commands/payload.ts';
-import { Batcher, type BatchSender } from './batcher.ts';
+import { argumentsOf, BATCH_WORK_MAX, Batcher, type BatchSender } from './batcher.ts';
 
 /** A batch has two units, and stays in flight until the test ends it. */
 function start(given: Partial<BatchSender> = {}) {
@@ -63,6 +63,27 @@ test('a large batch is halved down to one unit, and nothing follows a failure', 
   write(2);
   await expect(batcher.room()).rejects.toBe(error);
   expect(await seen()).toBe('0-2 0-1');
+});
+
+test('a large batch is cut at a seam only if it has no other place', async () => {
+  const { batcher, sent, seen } = start({ limits: { commands: 4, words: 100, bytes: 1000 } });
+  for (const isJoined of [true, true, false, false]) {
+    batcher.add(argumentsOf(['DEL', 'k']), 0);
+    if (isJoined) batcher.seam();
+    else batcher.endUnit();
+  }
+  const error = { code: 'TRANSACTION_TOO_LARGE' };
+  sent[0]!.reject(error);
+  expect(await seen()).toBe('0-4 0-3');
+  sent[1]!.reject(error);
+  expect(await seen()).toBe('0-4 0-3 0-1');
+});
+
+test('a batch is full when its units are known to cost much work', async () => {
+  const { batcher, seen } = start();
+  batcher.add(argumentsOf(['DEL', 'k']), 0);
+  batcher.endUnit(BATCH_WORK_MAX);
+  expect(await seen()).toBe('0-1');
 });
 
 test('units may be words of the head', () => {

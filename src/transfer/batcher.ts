@@ -3,10 +3,12 @@
  * of large keys all write through it, each with a sender of its own (ADR 0073).
  *
  * 1. A *unit* is one or more commands that must stay in one transaction. Units are numbered from 0.
+ *    Units that a *seam* joins stay in one transaction too, unless that exceeds a limit.
  * 2. A few full batches may be in flight. A batch that is not full waits for them, and grows meanwhile.
  * 3. A retry may overtake an earlier batch. So either the sender refuses a batch that comes too early,
  *    or the caller marks the units that must wait for the ones before them.
- * 4. A batch that exceeds a limit of the cluster is halved, down to one unit.
+ * 4. A batch that exceeds a limit of the cluster is halved, down to one unit. Seams are cut last.
+ *    So the cluster decides how much work is too much, and a tool needs to know none of its limits.
  * 5. Nothing is sent after a failure, and every later wait throws it.
  */
 
@@ -24,6 +26,8 @@ import { TransferFailure } from './failure.ts';
 
 const BATCHES_AT_ONCE = 4;
 const USUAL_LIMITS = { commands: 1000, words: Infinity, bytes: 256 * 1024 };
+/** A batch is full at this much work (core/budget), if its writer can tell the work of its units. */
+export const BATCH_WORK_MAX = 2 ** 27;
 /** Where an encoded command has its number of words. */
 const WORDS_AT = 4;
 
@@ -57,14 +61,32 @@ class Batch {
   /** The bytes and the commands of `list` at the start of each unit, and at the end of the last. */
   readonly bytesAt = [LIST_HEAD_BYTES];
   readonly commandsAt = [0];
+  /** The numbers of the units that a seam joins to the unit before. */
+  readonly seams = new Set<number>();
   readonly first: number;
   units = 0;
   words = 0;
+  work = 0;
   /** Whether the batch's first unit must wait for the batches before it. */
   waits = false;
 
   constructor(first: number) {
     this.first = first;
+  }
+
+  endUnit(): void {
+    this.bytesAt.push(this.list.used);
+    this.commandsAt.push(this.list.commands);
+    this.units++;
+  }
+
+  /** Returns the start of the unit nearest to the middle that has no seam, or null. */
+  seamlessCut({ from, to }: Units): number | null {
+    for (let left = Math.floor((from + to) / 2); left > from; left--) {
+      const cut = [left, from + to - left].find((it) => !this.seams.has(it));
+      if (cut !== undefined) return cut;
+    }
+    return null;
   }
 }
 
@@ -83,7 +105,8 @@ export class Batcher {
 
   /** Whether the open batch is full. If it is, wait for `room` before the next unit. */
   get isFull(): boolean {
-    const { list, units, words } = this.#batch;
+    const { list, units, words, work } = this.#batch;
+    if (work >= BATCH_WORK_MAX) return true;
     const most = this.#sender.limits ?? USUAL_LIMITS;
     const commands = Math.max(list.commands, units);
     return commands >= most.commands || words >= most.words || list.used >= most.bytes;
@@ -99,11 +122,17 @@ export class Batcher {
     this.#batch.words += args.count;
   }
 
-  endUnit(): void {
+  /** Ends the open unit, and joins the next one to it. Nothing may be awaited until `endUnit`. */
+  seam(): void {
     const batch = this.#batch;
-    batch.bytesAt.push(batch.list.used);
-    batch.commandsAt.push(batch.list.commands);
-    batch.units++;
+    batch.endUnit();
+    batch.seams.add(batch.first + batch.units);
+  }
+
+  /** `work` is what the unit will cost the cluster, if the caller knows it. */
+  endUnit(work = 0): void {
+    this.#batch.endUnit();
+    this.#batch.work += work;
     if (this.isFull) this.#dispatch();
   }
 
@@ -163,7 +192,7 @@ export class Batcher {
     const { from, to } = units;
     const payload = this.#payloadOf(batch, units);
     try {
-      if (to - from === 1 || payload.length <= PAIR_BYTES_MAX) {
+      if (payload.length <= PAIR_BYTES_MAX || batch.seamlessCut(units) === null) {
         if ((await this.#sender.send(payload, units)) !== 'early') return;
         await earlier;
         if (this.#failure !== null || (await this.#sender.send(payload, units)) !== 'early') return;
@@ -173,7 +202,7 @@ export class Batcher {
       const isTooLarge = (error as { code?: string }).code === 'TRANSACTION_TOO_LARGE';
       if (!isTooLarge || to - from === 1) throw error;
     }
-    const middle = Math.floor((from + to) / 2);
+    const middle = batch.seamlessCut(units) ?? Math.floor((from + to) / 2);
     await this.#send(batch, { from, to: middle }, earlier);
     await this.#send(batch, { from: middle, to }, earlier);
   }

@@ -1,12 +1,15 @@
 /** Carries out the talks of the features' holdings (core/features/talk.ts). */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { codeOf } from '../client/refusals.ts';
-import type { Ask, Server, Talk, Voice } from '../core/features/talk.ts';
+import type { Ask, Server, Talk, Voice, Wait } from '../core/features/talk.ts';
 import type { RespReply, Word } from '../core/protocol/resp/client.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { printable, shellWord } from '../terminal/quoting.ts';
 import { accountOf } from './account.ts';
 import type { ClusterConnection } from './connection.ts';
 import { demand } from './follow/scan.ts';
+
+const WAIT_MS = 50;
 
 type Request = () => Promise<unknown>;
 
@@ -35,6 +38,13 @@ export const serverOf = (connection: ClusterConnection): Server => ({
   ask: askingBy(async (words) => (await connection.send([words]))[0]!),
   demand: (commands) => requesting(() => demand(connection, commands)),
 });
+
+export const waitingOn =
+  (progress: Progress): Wait =>
+  (label) => {
+    progress.show(label, 0, 0);
+    return requesting(() => sleep(WAIT_MS));
+  };
 
 export const voiceOf = (progress: Progress): Voice => ({
   say: (line) => progress.say(line),

@@ -69,6 +69,7 @@ export class Draft {
   readonly request = {
     rights: '',
     hasMargin: false,
+    copiesCluster: false,
     isAfterPop: false,
     recordBytesMax: 0,
     subscribers: [] as Counted[],

@@ -106,6 +106,11 @@ export class ReferenceSearch {
     this.#bytes = bytes;
   }
 
+  /** What the indexes count towards the quota. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** The same between requests, when nothing can be undone. It forgets the builds of dropped indexes. */
   settle(): void {
     const ids = this.#indexes().map(({ id }) => id);

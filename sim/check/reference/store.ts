@@ -124,9 +124,9 @@ export class ReferenceStore {
     buildStep(draft, this.keys, this.#expiredPerEntryMax);
     if (draft.isChanged) this.revision++;
     this.search.settle();
-    if (this.keys.logicalBytes < this.etcd.ceilingOfOthers(limitOf(this))) {
-      this.search.buildStep(this.#expiredPerEntryMax);
-    }
+    const room =
+      this.#copyRoom() ?? this.etcd.ceilingOfOthers(limitOf(this)) - this.keys.logicalBytes;
+    if (room > 0) this.search.buildStep(this.#expiredPerEntryMax);
     this.etcd.endEntry();
     return draft.isChanged;
   }
@@ -319,6 +319,12 @@ export class ReferenceStore {
       const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
       if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
       if (added <= draft.request.recordBytesMax) return result;
+      const copyRoom = draft.request.copiesCluster ? this.#copyRoom() : null;
+      if (copyRoom !== null) {
+        if (copyRoom + Math.min(this.search.bytes, this.settings.quotaBytes) >= libraryBytes)
+          return result;
+        throw new Stopped(STATUS.QUOTA_EXCEEDED);
+      }
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
       const bytes =
         this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
@@ -331,6 +337,15 @@ export class ReferenceStore {
       draft.undo();
       return answer(thrown.status);
     }
+  }
+
+  /** What a group that a restore or an importer fills may still take. It is null in any other group. */
+  #copyRoom(): number | null {
+    const { featureLevel, quotaBytes } = this.settings;
+    if (featureLevel < SINCE.wholeCopies || !(this.isRestoring || isFollowing(this.keys)))
+      return null;
+    const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
+    return quotaBytes + 3 * margin + this.etcd.excessBytes - this.#keyBytes();
   }
 
   #keyBytes(): number {

@@ -14,9 +14,9 @@ test.each([1, 4])("etcd's keys come back with their numbers, in %d groups", asyn
   await source.run('SET a redis');
   const [before, plan] = [await list(source), await source.backUp()];
   expect(plan.archive.fulls[0]!.manifest.groups[0]!.keys).toBe(6);
-  expect(await target.restore(plan)).toMatchObject({ keys: 5, leased: 1 });
+  expect(await target.restore(plan)).toMatchObject({ keys: 6, leased: 0 });
   const after = await list(target);
-  expect(after.kvs).toEqual(before.kvs!.filter(({ lease }) => lease === undefined));
+  expect(after.kvs).toEqual(before.kvs);
   const revision = Number(after.header.revision);
   expect(revision).toBeGreaterThan(2 ** 40);
   expect(revision).toBeLessThan(1e14);
@@ -31,25 +31,22 @@ test.each([1, 4])("etcd's keys come back with their numbers, in %d groups", asyn
   });
 });
 
-test.each([1, 4])(
-  'on request, leases come back with their keys and TTLs, in %d groups',
-  async (groupCount) => {
-    const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];
-    const [held, empty] = ['9223372036854775807', '-8'];
-    for (const ID of [held, empty]) await ask(source, 'lease/grant', { ID, TTL: 600 });
-    for (const key of ['a', 'c']) await put(source, key, 'v', { lease: held });
-    await put(source, 'b');
-    await source.run('SET a redis');
-    const report = await target.restore(await source.backUp(), { keepsEtcdLeases: true });
-    expect(report).toMatchObject({ keys: 4, leased: 0 });
-    expect((await list(target)).kvs).toEqual((await list(source)).kvs);
-    for (const ID of [held, empty])
-      expect(await ask(target, 'lease/timetolive', { ID })).toMatchObject({ grantedTTL: '600' });
-    await ask(target, 'lease/revoke', { ID: held });
-    expect((await list(target)).kvs).toMatchObject([{ key: btoa('b') }]);
-    await expect(target.run('BACKUP ETCDLEASE 0 other 7 600')).rejects.toThrow(/RESTORING/);
-  },
-);
+test.each([1, 4])('leases come back with their keys and TTLs, in %d groups', async (groupCount) => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];
+  const [held, empty] = ['9223372036854775807', '-8'];
+  for (const ID of [held, empty]) await ask(source, 'lease/grant', { ID, TTL: 600 });
+  for (const key of ['a', 'c']) await put(source, key, 'v', { lease: held });
+  await put(source, 'b');
+  await source.run('SET a redis');
+  const report = await target.restore(await source.backUp());
+  expect(report).toMatchObject({ keys: 4, leased: 0 });
+  expect((await list(target)).kvs).toEqual((await list(source)).kvs);
+  for (const ID of [held, empty])
+    expect(await ask(target, 'lease/timetolive', { ID })).toMatchObject({ grantedTTL: '600' });
+  await ask(target, 'lease/revoke', { ID: held });
+  expect((await list(target)).kvs).toMatchObject([{ key: btoa('b') }]);
+  await expect(target.run('BACKUP ETCDLEASE 0 other 7 600')).rejects.toThrow(/RESTORING/);
+});
 
 test('an archive verifies, and gives the keys of an earlier moment', async () => {
   const [source, target, place] = [await LoneNode.boot(), await LoneNode.boot(), new MemoryPlace()];
@@ -84,7 +81,7 @@ test("a cluster with etcd's keys is not empty, and a new attempt drops those of 
   expect((await list(target)).kvs).toBeUndefined();
 });
 
-test('a cluster that its reserve has taken beyond the quota gets a quota that fits', async () => {
+test('a cluster that its reserve has taken beyond the quota gets a quota that fits, or keeps an equal one', async () => {
   const source = await LoneNode.boot({ quotaBytes: 100_000 });
   const target = await LoneNode.boot({ quotaBytes: defaultQuotaBytes(1) });
   await source.run('SETRANGE backlog 90000 v');
@@ -92,4 +89,6 @@ test('a cluster that its reserve has taken beyond the quota gets a quota that fi
   await put(source, 'a', 'v'.repeat(40_000));
   const report = await target.restore(await source.backUp(), { isDryRun: true });
   expect(report).toMatchObject({ keys: 2, settings: { quota: 1024 * 1024 } });
+  const equal = await LoneNode.boot({ quotaBytes: 100_000 });
+  expect(await equal.restore(await source.backUp())).toMatchObject({ keys: 2 });
 });

@@ -2,6 +2,8 @@
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { assert } from '../../base/assert.ts';
 import type { Lane, LaneKey } from '../../core/features/holding.ts';
+import type { Question } from '../../core/features/talk.ts';
+import type { RespReply } from '../../core/protocol/resp/client.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { Batcher } from '../../transfer/batcher.ts';
 import { CollectionCommands } from '../../transfer/commands.ts';
@@ -89,6 +91,10 @@ export class Filler {
     return reply instanceof ApexError ? reply.detail : null;
   }
 
+  async ask(group: number, words: Question): Promise<RespReply> {
+    return (await this.#target.replies(0, [this.#guard(group), words]))[1]!;
+  }
+
   async writeAll(to: number | Lane, commands: Iterable<Words>): Promise<void> {
     if (typeof to === 'number') return await this.#addAll(to, 0, commands);
     for (const words of commands) await this.#addToLane(to, words);
@@ -145,8 +151,8 @@ export class Filler {
     }
   }
 
-  #guard(group: number): Words {
-    return ['BACKUP', 'FILL', group, this.#attempt];
+  #guard(group: number): Question {
+    return ['BACKUP', 'FILL', `${group}`, this.#attempt];
   }
 }
 

@@ -4,9 +4,11 @@
  */
 
 import { HOLDINGS } from '../../core/apply/features.ts';
+import { SINCE } from '../../core/capabilities.ts';
+import { standbyRoomBytes } from '../../core/engine/quota/margins.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import type { RestoreChoices } from '../../core/features/holding.ts';
-import { dataGroupCount } from '../../core/router/ring.ts';
+import { isSameRing } from '../../core/features/talk.ts';
+import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { CATALOG, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
@@ -22,10 +24,8 @@ const RECORDS_BYTES = 16 * 1024;
 /** A raised quota leaves the fullest group below the 80 % of the alerts. */
 const ROOM = 1.3;
 
-type QuotaJob = Job & RestoreChoices;
-
 /** `first`: the backup's group 0. It says what becomes of the total. */
-export async function chooseQuota(job: QuotaJob, first: StoreState, status: GroupStatus) {
+export async function chooseQuota(job: Job, first: StoreState, status: GroupStatus) {
   const { groupCount, named: source } = first.settings!;
   const [before, groups] = [dataGroupCount(groupCount), dataGroupCount(status.groups)];
   const total = totalOf(first);
@@ -72,7 +72,7 @@ export function isQuotaFree(first: StoreState, status: GroupStatus): boolean {
  * only once a group is loaded, and measuring all groups in advance would slow every restore.
  */
 export async function enlargeQuota(
-  job: QuotaJob,
+  job: Job,
   loaded: StoreState,
   status: GroupStatus,
   { quota, isFree }: { readonly quota: number; readonly isFree: boolean },
@@ -80,11 +80,28 @@ export async function enlargeQuota(
   const groups = dataGroupCount(status.groups);
   const raised = quotaFor(await fullestBytes(job, loaded, status));
   if (raised <= quota) return quota;
+  const risk = hasEqualRoom(loaded, status, quota)
+    ? 'as its cluster did'
+    : 'so the restore may fail';
   const effect = isFree
     ? `so it becomes ${totalText(raised, groups)}`
-    : `so the restore may fail. \`kv config set quota ${raised / MIB}MiB\` makes room`;
+    : `${risk}. \`kv config set quota ${raised / MIB}MiB\` makes room`;
   job.progress.say(`note: the backup fills the quota of ${sizeText(quota * groups)}, ${effect}`);
   return isFree ? raised : quota;
+}
+
+/**
+ * Whether the target holds this group of the backup as its cluster did. From feature level 8 on, a
+ * restore may use the margins beyond the quota, and indexes wait for room. Only a quota that was lowered
+ * later leaves more keys than that.
+ */
+export function hasEqualRoom(state: StoreState, status: GroupStatus, quota: number): boolean {
+  const settings = state.settings!;
+  const needed = isSameRing(ringOf(settings), ringIn(status))
+    ? settings.quotaBytes
+    : totalOf(state);
+  const keysFit = standbyRoomBytes(state) + (state.hooks.derived?.bytes ?? 0) >= 0;
+  return status.level >= SINCE.wholeCopies && quota >= needed && keysFit;
 }
 
 function totalText(quota: number, groups: number): string {
@@ -99,7 +116,7 @@ export const bytesBesideKeys = ({ tables }: StoreState): number =>
     .reduce((sum, { logicalBytes }) => sum + logicalBytes, RECORDS_BYTES);
 
 /** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
-async function fullestBytes(job: QuotaJob, loaded: StoreState, status: GroupStatus) {
+async function fullestBytes(job: Job, loaded: StoreState, status: GroupStatus) {
   const { plan, progress } = job;
   const ring = ringIn(status);
   const bytes = Array.from({ length: status.groups }, () => 0);
@@ -111,7 +128,7 @@ async function fullestBytes(job: QuotaJob, loaded: StoreState, status: GroupStat
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
     }
-    for (const { restore } of HOLDINGS) restore.reserve?.(bytes, state, ring, job);
+    for (const { restore } of HOLDINGS) restore.reserve?.(bytes, state, ring);
     besideKeys = Math.max(besideKeys, bytesBesideKeys(state));
   }
   return Math.max(...bytes) + besideKeys;

@@ -128,17 +128,20 @@ export class Target {
     if (refusal !== null) throw failureOf(refusal.command.text(0), refusal.text);
   }
 
+  /** One transaction, with its replies in Redis' protocol. */
+  async replies(database: number, commands: Commands): Promise<RespReply[]> {
+    const payload = encodeCommandList(commands.map((words) => ({ words, database, protocol: 2 })));
+    const { value } = await this.#client.callEncoded(payload).catch(asBackupError);
+    return new RespReader().receive(value);
+  }
+
   /** Ask it for one key at a time, because it sends its commands as one transaction. */
   reader(database: number): KeyReader {
     const send = async (commands: Commands): Promise<RespReply[]> => {
-      const payload = encodeCommandList(
-        commands.map((words) => ({ words, database, protocol: 2 })),
+      const result = await this.replies(database, commands).catch(
+        expecting('FORBIDDEN', 'TRANSACTION_TOO_LARGE'),
       );
-      const result = await this.#client
-        .callEncoded(payload)
-        .catch(asBackupError)
-        .catch(expecting('FORBIDDEN', 'TRANSACTION_TOO_LARGE'));
-      if (!(result instanceof BackupError)) return new RespReader().receive(result.value);
+      if (!(result instanceof BackupError)) return result;
       // The reader expects these as replies, and then does without a command or asks for less.
       const reply = `-ERR ${result.code} ${result.detail.replace(/\s/g, ' ')}\r\n`;
       return new RespReader().receive(Buffer.from(reply.repeat(commands.length)));

@@ -1,7 +1,7 @@
 /**
  * Restores a whole backup into an empty cluster (ADR 0035).
  *
- *   replay → demand a login → close the groups → settings → holdings, keys → count → users, and open the groups
+ *   replay → demand a login → close the groups → settings → holdings, keys → count → search indexes → users, and open the groups
  *
  * Besides group 0, only one group of the backup is in memory at a time. Nothing is written before the
  * first is. If the cluster might not hold the data of a later group, all groups are replayed twice.
@@ -27,9 +27,10 @@ import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
 import { evictionOf } from '../../transfer/safety/eviction.ts';
-import { converse, requesting, voiceOf } from '../../transfer/talk.ts';
+import { converse, requesting, voiceOf, waitingOn } from '../../transfer/talk.ts';
 import { endOf } from '../archive.ts';
 import { awaitingUsersOf, type Item, itemsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
@@ -41,7 +42,7 @@ import { shortId } from '../manifest.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
-import { bytesBesideKeys, chooseQuota, enlargeQuota, isQuotaFree } from './quota.ts';
+import { bytesBesideKeys, chooseQuota, enlargeQuota, hasEqualRoom, isQuotaFree } from './quota.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import { settled } from './settling.ts';
 import type { GroupStatus, Job } from './target.ts';
@@ -181,7 +182,10 @@ class WholeRestore {
     this.#attempt = attempt;
     this.#filler = new Filler(job.target, status, attempt, ({ key, database }) => {
       this.report.incomplete++;
-      job.progress.say(`note: ${largePairText(key, database, 'that element')}`);
+      accountOf(job.progress).miss({
+        part: 'keys',
+        text: largePairText(key, database, 'that element'),
+      });
     });
     this.#bytes = Array.from({ length: status.groups }, () => 0);
     const target = this.#forHoldings();
@@ -202,6 +206,8 @@ class WholeRestore {
         throw new BackupError(code, detail);
       },
       keysIn: (group) => requesting(async () => (await target.status(group)).keys),
+      ask: (...request) => requesting(() => filler.ask(...request)),
+      wait: waitingOn(progress),
       write: (...request) => requesting(() => filler.write(...request)),
       offer: (...request) => requesting(() => filler.offer(...request)),
       writeAll: (...request) => requesting(() => filler.writeAll(...request)),
@@ -220,11 +226,13 @@ class WholeRestore {
     await this.#noteEviction();
     // Only now, so that subscribers do not hear of keys that they cannot read yet, and no limit
     // on clients hinders the restore.
-    for (const assignment of assignmentsIn(this.report.lateSettings)) {
-      await target.write(0, [wordsToSet(assignment)]);
-    }
+    await this.#set(this.report.lateSettings);
     for (const { finish } of this.#restorers.values()) if (finish) await converse(finish());
     await this.#filler.flush();
+  }
+
+  async #set(settings: SettingValues): Promise<void> {
+    for (const it of assignmentsIn(settings)) await this.#job.target.write(0, [wordsToSet(it)]);
   }
 
   /** The backup keeps every key, so this is no reason to leave the cluster closed. */
@@ -262,7 +270,7 @@ class WholeRestore {
     for (const take of carriersIn(this.#carriers))
       writes.push(await take({ state, time: group.time, now }));
     await this.#raiseQuota(state);
-    this.#demandQuota();
+    this.#demandQuota(state);
     if (isDryRun) return;
     if (!this.isClosed) await this.#begin(state, now);
     for (const write of writes) await write?.();
@@ -311,7 +319,7 @@ class WholeRestore {
 
   async #takeHolding(holding: Holding, state: StoreState) {
     const restorer = this.#restorers.get(holding);
-    holding.restore.reserve?.(this.#bytes, state, this.#filler.ring, this.#job);
+    holding.restore.reserve?.(this.#bytes, state, this.#filler.ring);
     const writing = restorer?.take(state) ?? null;
     return writing && (() => converse(writing));
   }
@@ -322,7 +330,8 @@ class WholeRestore {
     for (const item of items()) {
       const [{ key, database, bytes }, fate] = [item, fateOf(item, now)] as const;
       this.report[fate]++;
-      if (fate === 'tooLong') this.#job.progress.say(`note: ${longKeyText(key, database)}`);
+      if (fate === 'tooLong')
+        accountOf(this.#job.progress).miss({ part: 'keys', text: longKeyText(key, database) });
       if (fate !== 'keys') continue;
       this.#bytes[this.#filler.ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
@@ -364,9 +373,9 @@ class WholeRestore {
     if (this.isClosed) await this.#job.changeSettings({ quota });
   }
 
-  #demandQuota(): void {
+  #demandQuota(state: StoreState): void {
     const [needed, quota] = [Math.max(...this.#bytes), this.#quota];
-    if (needed <= quota) return;
+    if (needed <= quota || hasEqualRoom(state, this.#status, quota)) return;
     const detail = `the keys need a quota of ${sizeText(needed)}, and the cluster's is ${sizeText(quota)}`;
     throw new BackupError('QUOTA_EXCEEDED', detail);
   }
@@ -386,6 +395,10 @@ class WholeRestore {
       await target.write(0, [['BACKUP', 'BEGIN', group, this.#attempt, floor]]);
       this.isClosed = true;
     }
+    // The backup may exceed its quota by this reserve. A lower level would keep other keys out of it.
+    const { etcdReserve } = this.report.lateSettings;
+    if (etcdReserve !== undefined && this.#status.level >= SINCE.wholeCopies)
+      await this.#set({ etcdReserve });
     for (const { begin } of this.#restorers.values())
       if (begin) await converse(begin(state, latest));
   }

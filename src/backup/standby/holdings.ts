@@ -1,7 +1,6 @@
 /** The target of a standby, as the holdings of the features see it (core/features/holding.ts). */
 import type { ExitStatus } from '../../base/exit.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
-import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
 import type { Standby } from '../../core/features/holding.ts';
@@ -12,10 +11,10 @@ import type { Progress } from '../../terminal/progress.ts';
 import { Batcher, refusalIn } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
-import { type Fence, repliesIn } from '../../transfer/follow/fence.ts';
+import type { Fence } from '../../transfer/follow/fence.ts';
 import { failureOf } from '../../transfer/follow/group-writer.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
-import { askingBy, converse, requesting, serverOf, voiceOf } from '../../transfer/talk.ts';
+import { converse, requesting, serverOf, voiceOf } from '../../transfer/talk.ts';
 
 /** Batches are large, so that the changes of one round usually arrive together. */
 const LIMITS = { commands: 50_000, words: 50_000, bytes: 4 * 1024 * 1024 };
@@ -68,9 +67,8 @@ export function standbyOf(
     sources,
     sourceRing: ringOf(sources[0]!.settings!),
     reader: serverOf(connection),
-    ask: askingBy(
-      async (words) => repliesIn(await fence.call(encodeCommandList([{ words, protocol: 2 }])))[0]!,
-    ),
+    ask: fence.ask,
+    level: () => requesting(() => fence.level()),
     sealOf(state) {
       const { phase, attempt } = followRecordOf(state);
       return phase === 'sealed' ? attempt : '';

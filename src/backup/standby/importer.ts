@@ -307,6 +307,7 @@ export class ClusterImporter {
       const label = `copying group ${group} of ${mirrors.length}`;
       await mirror.copy((sent) => this.#progress.show(`${label}: ${sent} commands`, 0, 0));
     }
+    for (const mirror of mirrors) await mirror.endCopy();
     await sink.drain();
     this.#progress.say(`copied ${countText(keys + etcdKeys, 'key')}; following the changes`);
   }

@@ -26,7 +26,7 @@ import { entryOf } from '../../core/switch-over/history.ts';
 import type { GroupFacts, Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
 import { CATALOG, CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
-import { argumentsOf } from '../../transfer/batcher.ts';
+import { argumentsOf, BATCH_WORK_MAX } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { carriersIn } from '../../transfer/holdings.ts';
@@ -153,6 +153,15 @@ export class Mirror {
       await sink.room();
       advance(commands);
     }
+  }
+
+  /** Completes the copy. Call it when the keys of all groups are written. */
+  async endCopy(): Promise<void> {
+    const sink = this.#sink;
+    for (const [group, database, words] of this.#writesAfterKeys()) {
+      sink.write(group, words, database);
+      if (sink.isFull) await sink.room();
+    }
     sink.reach(this.mark);
   }
 
@@ -204,15 +213,17 @@ export class Mirror {
         changed: new Map(),
         flushed: new Set(),
       };
-      for (let changes = 0, bytes = 0; changes < ROUND_CHANGES && bytes < ROUND_BYTES; ) {
+      let [changes, bytes, work] = [0, 0, 0];
+      while (changes < ROUND_CHANGES && bytes < ROUND_BYTES && work < BATCH_WORK_MAX) {
         const entry = log.take();
         if (entry === null) break;
         this.#apply(entry);
+        work += this.#state.budget.spent;
         this.#noteChanges(round);
         [changes, bytes] = [changes + this.#changes.count, bytes + entry.length];
         if (stored.has(this.#state.appliedIndex)) break;
       }
-      await this.#send(round);
+      await this.#send(round, work);
     }
   }
 
@@ -267,28 +278,30 @@ export class Mirror {
     }
   }
 
-  async #send(step: Step): Promise<void> {
+  /** `work` is what the step's entries have cost the replica. */
+  async #send(step: Step, work = 0): Promise<void> {
     const [sink, { mark }] = [this.#sink, this];
     const { revision, time } = this.#whole;
     const facts = { ...mark.facts!, whole: { revision, time } };
+    const partial = { ...mark, offset: mark.offset - 0.5, facts };
     const round = await this.#writesOf(step);
     sink.raiseRevision(this.#state.revision);
-    sink.beginUnit(mark);
+    sink.beginUnit(mark, partial);
     let [commands, bytes] = [0, 0];
     for (const [group, database, words] of round) {
       const args = argumentsOf(words);
       const size = args.source.length + 4 * args.count;
       if (commands === UNIT_COMMANDS || (commands > 0 && bytes + size > UNIT_BYTES)) {
-        sink.beginUnit({ ...mark, offset: mark.offset - 0.5, facts });
+        sink.beginUnit(partial);
         sink.endUnit(false);
         await sink.room();
-        sink.beginUnit(mark);
+        sink.beginUnit(mark, partial);
         [commands, bytes] = [0, 0];
       }
       sink.add(group, args, database);
       [commands, bytes] = [commands + 1, bytes + size];
     }
-    sink.endUnit();
+    sink.endUnit(true, work);
     this.#whole = mark.facts!;
     assert(mark.offset === this.#state.appliedIndex, 'internal', 'a replica moved during a round');
     sink.flush();
@@ -303,6 +316,10 @@ export class Mirror {
 
   *#preparedWrites(step: Step): Generator<Write> {
     for (const part of this.#parts) yield* part.writes?.(step) ?? [];
+    if (step.kind !== 'copy') yield* this.#writesAfterKeys();
+  }
+
+  *#writesAfterKeys(): Generator<Write> {
     for (const holding of this.#holdings.values()) yield* holding.writesAfterKeys?.() ?? [];
   }
 
@@ -344,7 +361,7 @@ export class Mirror {
         if (step.flushed.has(database) && !this.#changes.listsFlushedKeys) {
           this.#keys[database] = this.#newKeys(database);
           yield* toAll(this.#sink.fence.groups, ['FLUSHDB'], database);
-          for (const it of this.#holdings.values()) yield* it.writesAfterFlush?.(database) ?? [];
+          for (const it of this.#holdings.values()) it.noteFlush?.(database);
         }
         yield* this.#keys[database]!.update(step.changed.get(database)!);
       }

@@ -221,7 +221,6 @@ export class LoneNode extends Stage {
       isDryRun: false,
       trustsClock: false,
       keepsUsers: false,
-      keepsEtcdLeases: false,
     };
     const job = { plan, target: new Target(this.client), progress: new Transcript(), ...choices };
     return restoreWhole({ ...job, changeSettings: async () => {}, ...given });

@@ -11,12 +11,13 @@ import type { Job } from '../budget/job.ts';
 import type { SnapshotHead } from '../engine/snapshot/format.ts';
 import type { StoreState } from '../engine/state.ts';
 import type { RecordView } from '../engine/table/record.ts';
-import type { Ask, KeyRing, Question, Server, Talk, Voice, Words } from './talk.ts';
+import type { Gap } from './gap.ts';
+import type { Ask, KeyRing, Question, Reply, Server, Talk, Voice, Wait, Words } from './talk.ts';
 
 /**
  * The stages of a copy, in the order in which they are written.
  *
- *   before-keys   declarations and code, which keys or their readers depend on
+ *   before-keys   declarations and code; a holding may put off its writes until the keys are there
  *   beside-keys   keys of another API, which count as keys
  *   in-keys       elements that a copy puts back into keys, so that messages do not name them
  */
@@ -48,7 +49,6 @@ export interface Holding {
 // A restore from a backup
 
 export interface RestoreChoices {
-  readonly keepsEtcdLeases: boolean;
   /** Whether to go on without the search indexes that the cluster cannot hold. */
   readonly skipsRefusedIndexes?: boolean;
 }
@@ -57,7 +57,7 @@ export interface RestorePath {
   /** Yields commands that a group of the backup must apply before its keys are read. Each is applied at once. */
   settle?(state: StoreState): Iterable<readonly string[]>;
   /** Adds what a group of the backup will count towards the quota to `bytes`, which is by group of the target. */
-  reserve?(bytes: number[], state: StoreState, ring: KeyRing, choices: RestoreChoices): void;
+  reserve?(bytes: number[], state: StoreState, ring: KeyRing): void;
   /** Starts its part of a whole restore. */
   whole?(target: RestoreTarget): Restorer;
   /** Runs after a restore by a pattern has written these keys of a group. */
@@ -90,7 +90,7 @@ export interface Restorer {
 /** The figures of a restore's summary to which holdings add. */
 export interface RestoreCounts {
   keys: number;
-  /** Leases and their keys, which are left out. */
+  /** Our own leases and their keys, which end with their cluster. */
   leased: number;
   indexes: number;
   searchIndexes: number;
@@ -123,6 +123,9 @@ export interface RestoreTarget extends Voice {
   readonly counts: RestoreCounts;
   fail(code: ErrorCode, detail: string): never;
   keysIn(group: number): Talk<number>;
+  /** Reads database 0 of a group, although that is closed. */
+  ask(group: number, words: Question): Talk<Reply>;
+  readonly wait: Wait;
   /** Writes one command and waits for it. A command that names its group and the attempt itself has no `group`. */
   write(group: number | null, words: Words): Talk;
   /** Like `write`, but returns why the cluster has refused the command, or null. */
@@ -159,6 +162,8 @@ export interface Standby extends Voice {
   readonly reader: Server;
   /** Asks on the connection that writes, whose user has the right `admin`. */
   readonly ask: Ask;
+  /** Returns the standby's feature level, which may be below the source's. */
+  level(): Talk<number>;
   /** Writes the rows at once, outside any step. Each request is one command: `head`, and then some rows. */
   writeJoined(head: Words, rows: Iterable<Words>): Talk;
   /** Returns the attempt of the cut-over that has sealed this group of the source, or the empty text. */
@@ -200,9 +205,12 @@ export interface Mirrored {
   prepare?(step: MirrorStep): Talk;
   /** The writes that come before those of the keys. */
   writes?(step: MirrorStep): Iterable<Write>;
-  /** The writes that follow a FLUSHDB within the step. */
-  writesAfterFlush?(database: number): Iterable<Write>;
+  /** Runs when the step has flushed a database of the standby. */
+  noteFlush?(database: number): void;
+  /** In a copy, these writes follow the keys of all groups. */
   writesAfterKeys?(): Iterable<Write>;
+  /** What the standby lacks of this group after the step. */
+  gaps?(): readonly Gap[];
   /** The number of keys that a copy brings to the standby. */
   countKeys?(): number;
 }

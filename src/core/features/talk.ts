@@ -31,6 +31,9 @@ export const textIn = ({ value }: Reply): string => latin1(value!);
 /** Sends one command. An error is returned as its reply, with the code from the table of errors if it has one. */
 export type Ask = (words: Question) => Talk<Reply & { readonly code: string | null }>;
 
+/** Shows what the tool waits for, and pauses for a moment. */
+export type Wait = (label: string) => Talk;
+
 /** A cluster that a tool reads. */
 export interface Server {
   readonly ask: Ask;
@@ -61,3 +64,8 @@ export interface KeyRing {
   ownerOf(bytes: Uint8Array, from: number, to: number): number;
   groupOfPrefix(prefix: Uint8Array): number | null;
 }
+
+export const isSameRing = (left: KeyRing, right: KeyRing): boolean =>
+  left.groups === right.groups &&
+  left.tagPatterns === right.tagPatterns &&
+  left.spreadPrefixes === right.spreadPrefixes;

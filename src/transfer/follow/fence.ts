@@ -7,12 +7,12 @@ import type { Address } from '../../client/address.ts';
 import { routesOf } from '../../client/endpoints.ts';
 import { type RefusalCode, readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
-import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { MovedApi } from '../../core/features/follow/phases.ts';
 import { type FollowReport, readFollowReport } from '../../core/features/follow/standby.ts';
-import type { Declaration } from '../../core/features/search/declarations.ts';
+import { awaitBuilds, type Declaration, isAlias } from '../../core/features/search/declarations.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import {
@@ -22,11 +22,13 @@ import {
   standingOf,
   statusIn,
 } from '../../core/switch-over/status.ts';
+import type { Progress } from '../../terminal/progress.ts';
 import { ClusterConnection, oldLevelFailure } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
 import { declarationsAt, sendingTo } from '../search-indexes.ts';
 import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
+import { askingBy, converse, waitingOn } from '../talk.ts';
 import { throwFailure } from '../writer.ts';
 
 /** After these errors the outcome is unknown, so a repeatable request is sent again. */
@@ -144,6 +146,11 @@ export class Fence {
     return statusIn(group, await this.#fieldsOf(group), this.api);
   }
 
+  /** A status names the feature level only above the lowest one that is served. */
+  async level(): Promise<number> {
+    return Number((await this.#fieldsOf(0)).get('level') ?? SERVED_LEVEL_MIN);
+  }
+
   /** Returns the importer's latest report and the time by the same clocks, or null if there is no report. */
   async report(): Promise<(FollowReport & { readonly now: number }) | null> {
     const fields = await this.#fieldsOf(0);
@@ -196,6 +203,11 @@ export class Fence {
     }
   }
 
+  /** Sends one command of a feature's talk. */
+  readonly ask = askingBy(
+    async (words) => repliesIn(await this.call(encodeCommandList([{ words, protocol: 2 }])))[0]!,
+  );
+
   /** Sends one command and returns its reply. An error reply is thrown. */
   async demand(words: readonly Word[], database = 0, isRepeatable = true): Promise<RespReply> {
     const [reply] = repliesIn(
@@ -247,6 +259,12 @@ export class Fence {
   async searchIndexes(): Promise<Declaration[]> {
     const connection = this.#connect();
     return (await declarationsAt(sendingTo(connection)).finally(() => connection.close())) ?? [];
+  }
+
+  /** Waits until the search indexes are built. Returns the names of those that wait for quota. */
+  async awaitIndexes(progress: Progress): Promise<string[]> {
+    const names = (await this.searchIndexes()).flatMap((it) => (isAlias(it) ? [] : it[1]!));
+    return await converse(awaitBuilds(names, this.ask, waitingOn(progress)));
   }
 
   close(): Promise<void> {

@@ -7,6 +7,8 @@
  *    changes, so a later importer can resume from them.
  * 3. The group runs a batch only if its numbers follow those of the last one. So a few batches may be
  *    in flight, and any of them may be sent again.
+ * 4. Seams join the commands of a unit, and each takes a number. So a unit that exceeds a limit of one
+ *    request arrives in parts. Until the last one, the group stores a mark that says so, or none.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -22,6 +24,9 @@ import type { Fence } from './fence.ts';
 import { RAISE_TEXT } from './fence.ts';
 import { commandText } from './units.ts';
 
+/** What a group stores for a source while it has only a part of a unit. Without a mark, it needs a new copy. */
+export type PartialMark = Mark | { readonly source: string };
+
 export class GroupWriter implements BatchSender {
   readonly group: number;
   readonly batcher: Batcher = new Batcher(this);
@@ -36,7 +41,7 @@ export class GroupWriter implements BatchSender {
   /** The latest marks, including those of units that are on their way. */
   readonly #marks: Map<string, Mark>;
   /** The mark of each unit after the stored ones. */
-  readonly #unstored: (Mark | null)[] = [];
+  readonly #unstored: (PartialMark | null)[] = [];
 
   constructor(fence: Fence, status: GroupStatus) {
     this.group = status.group;
@@ -62,14 +67,19 @@ export class GroupWriter implements BatchSender {
     return [...this.#marks.values()];
   }
 
-  endUnit(mark: Mark | null): void {
+  seam(mark: PartialMark | null): void {
+    this.#unstored.push(mark);
+    this.batcher.seam();
+  }
+
+  endUnit(mark: Mark | null, work = 0): void {
     if (mark !== null) {
       const before = this.#marks.get(mark.source) ?? mark;
       assert(mark.offset >= before.offset, 'monotonic', "a group's position goes back");
       this.#marks.set(mark.source, mark);
     }
     this.#unstored.push(mark);
-    this.batcher.endUnit();
+    this.batcher.endUnit(work);
   }
 
   head({ from, to }: Units): Words[] {
@@ -98,7 +108,9 @@ export class GroupWriter implements BatchSender {
     const marks = new Map(this.stored);
     for (let unit = 0; unit < count; unit++) {
       const mark = this.#unstored[unit]!;
-      if (mark !== null) marks.set(mark.source, mark);
+      if (mark === null) continue;
+      if ('offset' in mark) marks.set(mark.source, mark);
+      else marks.delete(mark.source);
     }
     return marks;
   }

@@ -106,6 +106,19 @@ test('batches apply in order if one is overtaken, repeated, or too large', async
   expect(await node.run('LRANGE list 0 -1')).toEqual([...numbers, 'end']);
 });
 
+test('a transaction that exceeds one request arrives in parts, and has no position until the last', async () => {
+  const { node, fence, replay } = await start(1);
+  const growing = Array.from({ length: 20 }, (_, n) => `SETRANGE k${n} ${8 * 1024 * 1024 - 1} x`);
+  const [call, marks] = [fence.call.bind(fence), [] as number[]];
+  fence.call = async (bytes) => {
+    const result = await call(bytes);
+    if (Buffer.from(bytes).includes('APPLY')) marks.push((await fence.status(0)).marks.size);
+    return result;
+  };
+  await replay(streamOf('SET a 1', 'MULTI', ...growing, 'EXEC'));
+  expect([await node.run('DBSIZE'), marks]).toEqual([21, [1, 0, 1]]);
+});
+
 test.each([4, 6])('a cluster at feature level %i cannot follow', async (level) => {
   await expect(start(1, level)).rejects.toThrow(/--raise-level/);
 });

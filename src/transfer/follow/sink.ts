@@ -1,12 +1,13 @@
 /**
  * Writes a source's changes to a cluster that is closed to other writers.
  *
- * A unit is atomic in each group. A group skips a unit whose mark it has reached, so a source may
- * start again at the lowest mark of all groups.
+ * A unit is atomic in each group, if it fits one request. A group skips a unit whose mark it has
+ * reached, so a source may start again at the lowest mark of all groups.
  */
 
 import { assert } from '../../base/assert.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
+import { forgetPops } from '../../core/features/redelivery/holding.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { RespReply, Word } from '../../core/protocol/resp/client.ts';
 import { type Mark, type Span, spanOf } from '../../core/switch-over/marks.ts';
@@ -17,8 +18,9 @@ import { Overtaken, unlessRefused } from '../failure.ts';
 import { countsOf, totalOf } from '../safety/counts.ts';
 import { guardDeletion, type Replacement } from '../safety/guard.ts';
 import { randomName } from '../switch-over/drive.ts';
+import { converse } from '../talk.ts';
 import { type Fence, isRefusal } from './fence.ts';
-import { GroupWriter } from './group-writer.ts';
+import { GroupWriter, type PartialMark } from './group-writer.ts';
 
 export class CommandSink {
   readonly fence: Fence;
@@ -31,6 +33,7 @@ export class CommandSink {
   /** The writers that have a part of the open unit. */
   readonly #open: GroupWriter[] = [];
   #mark: Mark | null = null;
+  #partial: PartialMark | null = null;
 
   /** The groups must have the attempt of `statuses`, and no change under it yet. */
   constructor(fence: Fence, statuses: readonly GroupStatus[]) {
@@ -63,7 +66,7 @@ export class CommandSink {
     return new Set(this.#writers.flatMap(({ stored }) => [...stored.keys()]));
   }
 
-  /** Removes all keys, search indexes, libraries and marks, and the users that wait for the cut-over. */
+  /** Removes all keys, held pops, search indexes, libraries and marks, and the users that wait for the cut-over. */
   async reset(replacement: Replacement): Promise<void> {
     await this.drain();
     await guardDeletion(this.fence, replacement);
@@ -71,6 +74,8 @@ export class CommandSink {
     const hasKeys = await this.#hasKeys();
     const hasLibraries = hasKeys || (await this.#hasLibraries());
     const needsFlush = hasKeys || (await this.fence.searchIndexes()).length > 0;
+    const { api, groups, ask } = this.fence;
+    const ofPops = api === 'etcd' ? [] : await converse(forgetPops(groups, ask));
     this.#reached.clear();
     this.beginUnit(null);
     for (const writer of this.#writers) {
@@ -79,6 +84,7 @@ export class CommandSink {
       if (needsFlush) this.add(writer.group, argumentsOf(['FLUSHALL']), 0);
       if (hasLibraries) this.add(writer.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
     }
+    for (const [group, , words] of ofPops) this.add(group, argumentsOf(words), 0);
     this.add(0, argumentsOf(['FOLLOW', 'USERS', '']), 0);
     this.endUnit();
     await this.drain();
@@ -138,9 +144,13 @@ export class CommandSink {
       writer.revisionFloor = Math.max(writer.revisionFloor, floor);
   }
 
-  /** Nothing may be awaited until `endUnit`. Without a mark, the unit is a part of a snapshot. */
-  beginUnit(mark: Mark | null): void {
+  /**
+   * Nothing may be awaited until `endUnit`. Without a mark, the unit is a part of a snapshot. A group
+   * stores `partial` while it has only some commands of the unit.
+   */
+  beginUnit(mark: Mark | null, partial?: Mark): void {
     this.#mark = mark;
+    this.#partial = partial ?? (mark && { source: mark.source });
   }
 
   /** Whether the group has got the unit with this mark, perhaps from an earlier importer. */
@@ -153,18 +163,18 @@ export class CommandSink {
     if (!this.#open.includes(writer)) {
       if (this.#mark !== null && this.has(group, this.#mark)) return;
       this.#open.push(writer);
-    }
+    } else writer.seam(this.#partial);
     writer.batcher.add(args, database);
   }
 
   /**
    * Ends the open unit. `isWhole` is false if other groups get their part as a later unit with the
-   * same mark.
+   * same mark. `work` is what the unit has cost the source, if that is known.
    */
-  endUnit(isWhole = true): void {
+  endUnit(isWhole = true, work = 0): void {
     const mark = this.#mark;
     for (let writer = this.#open.pop(); writer !== undefined; writer = this.#open.pop()) {
-      writer.endUnit(mark);
+      writer.endUnit(mark, work);
       this.isFull ||= writer.batcher.isFull;
     }
     if (mark !== null && isWhole) this.reach(mark);

@@ -246,7 +246,6 @@ class Run {
       isDryRun: false,
       trustsClock: false,
       keepsUsers: false,
-      keepsEtcdLeases: false,
       // Several groups cannot hold an index whose keys lie in all of them.
       skipsRefusedIndexes: restoredGroups > 1,
     };

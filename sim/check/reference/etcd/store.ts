@@ -32,14 +32,15 @@ export interface EtcdLease {
   deadline: number;
 }
 
-/** One of FOLLOW ETCDAPPLY. A KeyValue of version 0 is a DEL. */
+/** One of FOLLOW ETCDAPPLY. A KeyValue of version 0 is a DEL, and a bare id is a DROP. */
 export type Mirrored =
   | KeyValue
   | { readonly id: bigint; readonly ttl: number; readonly leftMs: number }
+  | bigint
   | 'REVOKEALL';
 
-/** One of FOLLOW ETCDCOPY. A bare id is a DROP. */
-export type Copied = Exclude<Mirrored, string> | bigint | 'CLEAR';
+/** One of FOLLOW ETCDCOPY. */
+export type Copied = Exclude<Mirrored, string> | 'CLEAR';
 
 type Outcome = EtcdError | Draft<MessageName>;
 
@@ -124,7 +125,7 @@ export class ReferenceEtcd {
     const { history, leases } = this;
     let growth = 0;
     for (const it of changes) {
-      if (it === 'REVOKEALL') continue;
+      if (typeof it !== 'object') continue;
       if ('id' in it) growth += 256;
       else if (it.version > 0) growth += 2 * it.key.length + it.value.length + 384;
     }
@@ -141,6 +142,8 @@ export class ReferenceEtcd {
         for (const id of leases.keys())
           for (const kv of this.keysOf(id)) history.replace({ ...kv, version: 0 });
         leases.clear();
+      } else if (typeof it === 'bigint') {
+        if (this.keysOf(it).length === 0) leases.delete(it);
       } else if ('id' in it)
         leases.set(it.id, { ttl: it.ttl, deadline: this.#host.time + it.leftMs });
       else history.replace(it.lease === 0n || leases.has(it.lease) ? it : { ...it, version: 0 });
@@ -272,6 +275,11 @@ export class ReferenceEtcd {
     if (featureLevel < SINCE.etcdHistoryRoom) return limit;
     const old = this.#oldBytes;
     return old + Math.min(limit, quotaBytes - Math.max(0, this.#reserve - (this.#bytes - old)));
+  }
+
+  /** What does not count against the other keys of a copy. */
+  get excessBytes(): number {
+    return this.#oldBytes + Math.min(this.#reserve, this.#bytes - this.#oldBytes);
   }
 
   get #reserve(): number {

@@ -35,12 +35,18 @@ export function refusalOf(keys: KeySpace, commands: readonly (readonly string[])
   return commands.length > 1 ? STATUS.MALFORMED : null;
 }
 
+function fill(draft: Draft) {
+  draft.request.copiesCluster = true;
+  return OK;
+}
+
 function begin(draft: Draft, _group: string, attempt: string, floor: string) {
   const [phase, current] = draft.text(RECORD, CATALOG)?.split(' ') ?? [];
   if (current === attempt) return OK;
   if (phase !== 'filling' && !draft.isEmpty) fail('CLUSTER_NOT_EMPTY the group holds keys');
   draft.revision = Math.max(draft.revision, Number(floor) + 1);
   draft.flush('all');
+  draft.flushHeldPops(null);
   draft.put(RECORD, `filling ${attempt}`, NEVER, CATALOG);
   return OK;
 }
@@ -87,7 +93,7 @@ const fillEtcd = (draft: Draft, ...words: string[]) => addEtcdKeys(draft, 0n, wo
 
 export const BACKUP_ROWS: Rows = {
   'BACKUP BEGIN': [5, 'free', begin],
-  'BACKUP FILL': [4, 'free', () => OK],
+  'BACKUP FILL': [4, 'free', fill],
   'BACKUP END': [4, 'free', end],
   'BACKUP ETCDBEGIN': [5, 'free', beginEtcd, SINCE.etcdKeys],
   'BACKUP ETCDFILL': [-9, 'write', fillEtcd, SINCE.etcdKeys],

@@ -106,6 +106,7 @@ function apply(
   if (Number(from) < old.count) fail('these changes are applied already');
   if (Number(from) > old.count) fail('earlier changes are missing');
   draft.revision = Math.max(draft.revision, Number(floor) + 1);
+  draft.request.copiesCluster = Number(floor) > 0;
   return put(draft, headOf('following', old.api), attempt!, to!, position!);
 }
 

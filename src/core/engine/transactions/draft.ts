@@ -75,6 +75,8 @@ export class Draft {
   recordBytesMax = 0;
   /** The request brings data that another cluster has accepted, so a standby's limit holds (../quota/margins.ts). */
   copiesCluster = false;
+  /** The part of `addedBytes` that is derived data. */
+  derivedBytes = 0;
   /** The earliest deadline of the stored keys that were found or counted. */
   earliestDeadline = NO_DEADLINE;
   /** See TX_WORK_BYTES_MAX. */
@@ -173,6 +175,7 @@ export class Draft {
     this.isAfterPop = false;
     this.recordBytesMax = 0;
     this.copiesCluster = false;
+    this.derivedBytes = 0;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;
     this.hits = 0;

@@ -2,14 +2,15 @@
 
 import { isClosed } from '../fence.ts';
 import { MARGIN_BYTES_MAX, MARGIN_SHARE } from '../quota/margin-size.ts';
-import { countedBytes, standbyRoomBytes } from '../quota/margins.ts';
+import { countedBytes, exemptBytes, standbyRoomBytes } from '../quota/margins.ts';
 import type { StoreState } from '../state.ts';
 import type { Draft } from './draft.ts';
 
 /** What the draft may still add. Negative: it has too much. */
 export function spareBytes(state: StoreState, draft: Draft, hasMargin: boolean): number {
   const { addedBytes } = draft;
-  if (draft.copiesCluster) return standbyRoomBytes(state) - addedBytes;
+  if (draft.copiesCluster)
+    return standbyRoomBytes(state) + exemptBytes(state, draft.derivedBytes) - addedBytes;
   const { quotaBytes } = state.settings!;
   // A restore or an importer must bring every key, so `maxmemory` does not limit it.
   const isLifted = state.limitBytes < quotaBytes && isClosed(state);

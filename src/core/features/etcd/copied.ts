@@ -19,7 +19,7 @@ export type AnyChange =
 
 export type ChangeOf<Kind> = Extract<AnyChange, { readonly kind: Kind }>;
 
-export const KINDS_OF_APPLY = ['PUT', 'DEL', 'GRANT', 'REVOKEALL'] as const;
+export const KINDS_OF_APPLY = ['PUT', 'DEL', 'GRANT', 'DROP', 'REVOKEALL'] as const;
 export const KINDS_OF_COPY = ['PUT', 'DEL', 'GRANT', 'DROP', 'CLEAR'] as const;
 export const COPY_LISTS = ['KEYS', 'LEASES'] as const;
 

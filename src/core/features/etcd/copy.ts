@@ -12,8 +12,8 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { eraseKey, type KeyValue, restoreKey } from './changes.ts';
 import { type CopiedChange, type CopyPage, type CopyQuery, UNKNOWN_TTL_SECONDS } from './copied.ts';
-import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease, ttlOf } from './leases.ts';
-import { growthOf, PAGE_BYTES } from './mirror.ts';
+import { GRANT_BYTES, setLease, ttlOf } from './leases.ts';
+import { dropLease, growthOf, PAGE_BYTES } from './mirror.ts';
 import { LIST } from './names.ts';
 import { beginRestore, NO_ROOM } from './restore.ts';
 import type { EtcdSpace } from './space.ts';
@@ -46,14 +46,11 @@ export function* copyChanges(
     if (change.kind === 'PUT') replaceKey(space, change);
     else if (change.kind === 'DEL') eraseKey(space, change.key);
     else if (change.kind === 'GRANT') setLease(space, change);
-    else if (change.kind === 'DROP' && !hasKeys(space, change.id)) yield* revoke(space, change.id);
+    else if (change.kind === 'DROP') yield* dropLease(space, change.id);
     if (space.budget.isSpent) yield;
   }
   return null;
 }
-
-const hasKeys = ({ names, cell }: EtcdSpace, lease: bigint): boolean =>
-  names.seekWithin(cell.of(LIST.ATTACHED).lease(lease), ATTACHED_PREFIX_BYTES);
 
 function replaceKey(space: EtcdSpace, fields: KeyValue): void {
   const { key, lease } = fields;

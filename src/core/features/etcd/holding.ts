@@ -4,14 +4,8 @@ import type { StoreState } from '../../engine/state.ts';
 import { TTL_SECONDS_MAX } from '../../etcd/checks.ts';
 import { etcdRevisionAt } from '../../revisions.ts';
 import { CATALOG_GROUP } from '../../types.ts';
-import type {
-  Holding,
-  Lane,
-  LaneKey,
-  RestoreChoices,
-  Restorer,
-  RestoreTarget,
-} from '../holding.ts';
+import type { Holding, Lane, LaneKey, Restorer, RestoreTarget } from '../holding.ts';
+import type { Talk } from '../talk.ts';
 import { storedBytesMax } from './changes.ts';
 import type { EtcdLease, RestoredKey } from './copied.ts';
 import { GRANT_BYTES, leasesOf } from './leases.ts';
@@ -41,48 +35,49 @@ export function* etcdItemsOf(state: StoreState): Generator<EtcdItem> {
   }
 }
 
-const isKept = ({ isLeased }: EtcdItem, choices: RestoreChoices): boolean =>
-  choices.keepsEtcdLeases || !isLeased;
-
-function restoredBytesOf(state: StoreState, choices: RestoreChoices): number {
-  let bytes = choices.keepsEtcdLeases ? GRANT_BYTES * (etcdOf(state)?.leases ?? 0) : 0;
-  for (const item of etcdItemsOf(state)) if (isKept(item, choices)) bytes += item.bytes;
+function restoredBytesOf(state: StoreState): number {
+  let bytes = 0;
+  for (const item of etcdItemsOf(state)) bytes += item.bytes;
   return bytes;
 }
 
 function restorer(target: RestoreTarget): Restorer {
-  const { attempt, choices, counts } = target;
+  const { attempt, counts } = target;
   const head = (subcommand: string) => ['BACKUP', subcommand, CATALOG_GROUP, attempt];
   const plain: Lane = { group: CATALOG_GROUP, head: head('ETCDFILL') };
   // A command on a lease cannot follow a write of another key in a request.
   const leased: Lane = { group: CATALOG_GROUP, head: null };
   let leases: readonly EtcdLease[] = [];
+  // However long the restore takes, each lease must last until `finish`.
+  const grantOf = (id: bigint, ttlSeconds = TTL_SECONDS_MAX) => [
+    ...head('ETCDLEASE'),
+    `${id}`,
+    ttlSeconds,
+  ];
   function* keysOf(state: StoreState): Generator<LaneKey> {
-    for (const item of etcdItemsOf(state)) {
-      const { key, value, create, mod, count, lease, bytes } = item;
+    for (const { key, value, create, mod, count, lease, bytes, isLeased } of etcdItemsOf(state)) {
       const words = [key, value, create, mod, count];
-      if (!item.isLeased) yield { lane: plain, words, bytes };
-      else if (choices.keepsEtcdLeases) {
-        // However long the restore takes, the lease must last until `finish`.
-        const grant = [...head('ETCDLEASE'), `${lease}`, TTL_SECONDS_MAX];
-        yield { lane: leased, words: [...grant, ...words], bytes };
-      }
+      yield isLeased
+        ? { lane: leased, words: [...grantOf(lease), ...words], bytes }
+        : { lane: plain, words, bytes };
     }
+  }
+  function* writeAll(state: StoreState): Talk {
+    // Other keys may fill the quota, so a lease without keys cannot wait for `finish`.
+    yield* target.writeAll(
+      leased,
+      leases.map(({ id }) => grantOf(id)),
+    );
+    yield* target.writeKeys(keysOf(state), restoredBytesOf(state));
   }
   return {
     take(state) {
       const space = etcdOf(state);
       if (space === null) return null;
       // The shortest start last, so that they lose the least time before the cluster opens.
-      leases = choices.keepsEtcdLeases
-        ? leasesOf(space).toSorted((left, right) => right.ttlSeconds - left.ttlSeconds)
-        : [];
-      let total = 0;
-      for (const item of etcdItemsOf(state)) {
-        counts[isKept(item, choices) ? 'keys' : 'leased']++;
-        if (isKept(item, choices)) total += item.bytes;
-      }
-      return target.writeKeys(keysOf(state), total);
+      leases = leasesOf(space).toSorted((left, right) => right.ttlSeconds - left.ttlSeconds);
+      counts.keys += space.keys;
+      return writeAll(state);
     },
     *begin(first, now) {
       // Any key that the closed cluster still has is one of etcd's, from an earlier attempt.
@@ -95,7 +90,7 @@ function restorer(target: RestoreTarget): Restorer {
     finish: () =>
       target.writeAll(
         leased,
-        leases.map(({ id, ttlSeconds }) => [...head('ETCDLEASE'), `${id}`, ttlSeconds]),
+        leases.map(({ id, ttlSeconds }) => grantOf(id, ttlSeconds)),
       ),
   };
 }
@@ -111,8 +106,8 @@ export const ETCD_KEYS: Holding = {
   count: (state, before) => before + (etcdOf(state)?.keys ?? 0),
   keysIn: (head) => head.etcdKeys,
   restore: {
-    reserve(bytes, state, _ring, choices) {
-      bytes[CATALOG_GROUP]! += restoredBytesOf(state, choices);
+    reserve(bytes, state) {
+      bytes[CATALOG_GROUP]! += restoredBytesOf(state) + GRANT_BYTES * (etcdOf(state)?.leases ?? 0);
     },
     whole: restorer,
   },

@@ -11,7 +11,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
-import { standbyLimitBytes } from '../../engine/quota/margins.ts';
+import { exemptBytes, standbyLimitBytes } from '../../engine/quota/margins.ts';
 import { eraseKey, restoreKey, storedBytesMax } from './changes.ts';
 import type { CopiedChange, EtcdChange, StampPage } from './copied.ts';
 import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.ts';
@@ -50,6 +50,7 @@ export function* mirrorChanges(
   for (const change of changes) {
     if (change.kind === 'REVOKEALL') yield* revokeAll(space);
     else if (change.kind === 'GRANT') setLease(space, change);
+    else if (change.kind === 'DROP') yield* dropLease(space, change.id);
     else {
       eraseKey(space, change.key);
       // A key ends with its lease.
@@ -72,10 +73,11 @@ function* fitsStandby(
 ): Job<boolean> {
   const { state, version } = space;
   if (state.settings!.featureLevel < SINCE.standbyMargin) return false;
-  let roomBytes = space.roomUnder(standbyLimitBytes(state)) + space.historyBytes;
+  let roomBytes =
+    space.roomUnder(standbyLimitBytes(state) + exemptBytes(state, 0)) + space.historyBytes;
   const seen = new Set<string>();
   for (const change of changes) {
-    if (change.kind === 'REVOKEALL' || change.kind === 'GRANT') continue;
+    if (change.kind !== 'PUT' && change.kind !== 'DEL') continue;
     const name = latin1(change.key);
     space.budget.spent += WORK.KEY + name.length;
     if (!seen.has(name) && version.find(change.key)) {
@@ -88,6 +90,13 @@ function* fitsStandby(
     if (space.budget.isSpent) yield;
   }
   return growth <= roomBytes;
+}
+
+/** Removes a lease, unless it has keys. */
+export function* dropLease(space: EtcdSpace, id: bigint): Job {
+  const { names, cell } = space;
+  if (!names.seekWithin(cell.of(LIST.ATTACHED).lease(id), ATTACHED_PREFIX_BYTES))
+    yield* revoke(space, id);
 }
 
 function* revokeAll(space: EtcdSpace): Job {

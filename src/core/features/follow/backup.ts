@@ -22,6 +22,7 @@ import { ETCD_KEY_BYTES_MAX, limitsAt, TTL_SECONDS_MAX } from '../../etcd/checks
 import { namedAt } from '../../named-settings.ts';
 import type { RestoredKey } from '../etcd/public.ts';
 import { addRestored, addRestoredLease, beginRestore, etcdSpace } from '../etcd/public.ts';
+import { heldPopsOf } from '../redelivery/public.ts';
 import { scriptsOf } from '../scripts/public.ts';
 import { mergeUsers } from '../users/public.ts';
 import { countKeys, etcdRefusal, isEmptyIn } from './contents.ts';
@@ -71,12 +72,16 @@ const begin: Run = (args, keys, out) => {
     }
     keys.group.raiseRevision(floor);
     keys.group.flushAll();
+    if (keys.level >= SINCE.wholeCopies) heldPopsOf(storeOf(keys)).flush(null);
     setRecord(keys, `filling ${attempt}`);
   }
   out.raw('+OK\r\n');
 };
 
-const fill: Run = (_args, _keys, out) => out.raw('+OK\r\n');
+const fill: Run = (_args, keys, out) => {
+  if (keys.level >= SINCE.wholeCopies) keys.group.useStandbyLimit();
+  out.raw('+OK\r\n');
+};
 
 const script: Run = (args, keys, out) => scriptsOf(keys).load(args.view(3), out, false);
 

@@ -93,7 +93,8 @@ function changesIn<Kind extends AnyChange['kind']>(
 }
 
 function* apply(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const changes = changesIn(args, keys, KINDS_OF_APPLY);
+  const kinds = KINDS_OF_APPLY.filter((it) => it !== 'DROP' || keys.level >= SINCE.wholeCopies);
+  const changes = changesIn(args, keys, kinds);
   if (typeof changes === 'string') return out.error(changes);
   const error =
     etcdRefusal(keys) ??

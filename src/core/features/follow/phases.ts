@@ -129,9 +129,15 @@ const status: Run = (_, keys, out) => {
       redisEmpty: Number(isEmptyIn(keys, 'redis')),
       etcdEmpty: Number(isEmptyIn(keys, 'etcd')),
     }),
+    ...(keys.level >= SINCE.wholeCopies && { level: keys.level }),
   });
   out.fields(fields);
 };
+
+/** The nodes' copies of earlier pops must not return into the data that replaces the group's. */
+export function voidPopCopies(keys: KeySpace): void {
+  heldPopsOf(storeOf(keys)).flushRevisions.fill(keys.revision);
+}
 
 /** A new attempt keeps the keys and the position of the one before, and locks that one out. */
 function begin(args: Arguments, keys: KeySpace, out: RespWriter, api: MovedApi = 'all') {
@@ -149,6 +155,7 @@ function begin(args: Arguments, keys: KeySpace, out: RespWriter, api: MovedApi =
     if (api !== 'all' && record.phase === 'ended' && record.api !== api) {
       setRecord(keys, record, EARLIER_RECORD);
     }
+    if (!isFollowing && api !== 'etcd') voidPopCopies(keys);
     const position = isFollowing ? record.position : '';
     setRecord(keys, { phase: 'following', api, attempt, count: 0, position });
   }

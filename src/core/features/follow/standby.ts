@@ -18,6 +18,7 @@ import {
   REPORT_RECORD,
   recordIn,
   setRecord,
+  voidPopCopies,
 } from './phases.ts';
 
 export const SOURCE_NAME_BYTES_MAX = 256;
@@ -69,6 +70,7 @@ const rejoin: Run = (args, keys, out) => {
     const isNamed = args.bytes[4] === record.attempt.length && args.text(4) === record.attempt;
     if (record.phase !== 'sealed' || !isNamed) return out.error(NOT_APPLIED.OTHER_ATTEMPT);
     keys.remove(keys.catalog(REPORT_RECORD));
+    voidPopCopies(keys);
     setRecord(keys, { phase: 'following', api: 'all', attempt, count: 0, position: '' });
   }
   out.raw('+OK\r\n');

@@ -68,6 +68,16 @@ function* listPops(
   }
 }
 
+/** Returns the writes that remove all held pops of a cluster, so that none returns into a new copy. */
+export function* forgetPops(groups: readonly number[], ask: Ask): Talk<Write[]> {
+  const writes: Write[] = [];
+  for (const group of groups)
+    yield* listPops(group, ask, (ticket) =>
+      writes.push([group, 0, ['REDELIVER', 'CONFIRM', ticket]]),
+    );
+  return writes;
+}
+
 /** Yields the commands that put back all held elements, the newest first, as the group's leader would. */
 function* returnAll(state: StoreState): Generator<string[]> {
   for (let before = Number.POSITIVE_INFINITY; heldElements(state) < before; ) {

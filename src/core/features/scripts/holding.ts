@@ -5,7 +5,7 @@ import { latin1Bytes } from '../../commands/arguments.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { recordAt, recordsOf } from '../../engine/stored-records.ts';
 import type { RecordView } from '../../engine/table/record.ts';
-import { SCRIPTS } from '../../types.ts';
+import { CATALOG_GROUP, SCRIPTS } from '../../types.ts';
 import {
   type Holding,
   type Mirrored,
@@ -53,6 +53,9 @@ function mirror(state: StoreState, { groups, sources }: Standby): Mirrored {
     toAll(groups, ['SCRIPT', place === 0 ? 'LOAD' : 'KEEP', source]);
   return {
     *writes(step) {
+      // Group 0 is copied first.
+      const isStart = step.kind === 'copy' && state.config.group === CATALOG_GROUP;
+      if (isStart) yield* toAll(groups, ['SCRIPT', 'FLUSH']);
       if (step.kind !== 'round') return yield* scriptsOf(state).flatMap(load);
       if (step.flushed.has(SCRIPTS)) {
         yield* toAll(groups, ['SCRIPT', 'FLUSH']);

@@ -3,7 +3,16 @@
  * from its keys, so a tool needs only the commands that declare it.
  */
 import { latin1Bytes } from '../../commands/arguments.ts';
-import { type Ask, type KeyRing, type Reply, type Talk, textIn, type Voice } from '../talk.ts';
+import {
+  type Ask,
+  type KeyRing,
+  type Question,
+  type Reply,
+  type Talk,
+  textIn,
+  type Voice,
+  type Wait,
+} from '../talk.ts';
 import { readDefinition } from './definitions/schema.ts';
 
 /**
@@ -89,3 +98,35 @@ export function* listDeclarations(ask: Ask): Talk<Declaration[] | null> {
   if (reply.kind !== '-') return declarationsIn(reply);
   return reply.code === 'UNKNOWN_COMMAND' ? [] : null;
 }
+
+const fieldIn = ({ items }: Reply, name: string): Reply | undefined =>
+  items.find((_, at) => at % 2 === 1 && textIn(items[at - 1]!) === name);
+
+/**
+ * Waits until these indexes are built, and returns those that wait for quota instead. A copy declares
+ * its indexes after the keys, because a build has no limit on its work, and yields to the keys.
+ */
+export function* awaitBuilds(
+  names: readonly string[],
+  ask: (words: Question) => Talk<Reply>,
+  wait: Wait,
+): Talk<string[]> {
+  const stalled: string[] = [];
+  for (let at = 0; at < names.length; ) {
+    const info = yield* ask(bytesOfWords(['FT.INFO', names[at]!]));
+    const share = info.kind === '-' ? 1 : Number(textIn(fieldIn(info, 'percent_indexed')!));
+    if (share >= 1) at++;
+    else if (
+      textIn(fieldIn(fieldIn(info, 'Index Errors')!, 'background indexing status')!) !== 'OK'
+    )
+      stalled.push(names[at++]!);
+    else
+      yield* wait(
+        `building search index ${at + 1} of ${names.length}: ${Math.floor(100 * share)} %`,
+      );
+  }
+  return stalled;
+}
+
+export const stalledText = (name: string, printable: Voice['printable']): string =>
+  `${declarationText(['FT.CREATE', name], printable)} is built only in part, because the quota is full. Raise it with \`kv config set quota\``;

@@ -4,7 +4,9 @@ import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { readCatalog } from '../../engine/catalog.ts';
 import type { StoreState } from '../../engine/state.ts';
+import { prefixesIn } from '../../spread-prefixes.ts';
 import { CATALOG_GROUP } from '../../types.ts';
+import type { Gap } from '../gap.ts';
 import type {
   Holding,
   KeyName,
@@ -16,8 +18,9 @@ import type {
   Standby,
   Write,
 } from '../holding.ts';
-import type { KeyRing, Talk } from '../talk.ts';
+import { isSameRing, type KeyRing, type Question, type Talk, type Voice } from '../talk.ts';
 import {
+  awaitBuilds,
   bytesOfWords,
   cannotHoldText,
   commandsBetween,
@@ -31,6 +34,7 @@ import {
   listDeclarations,
   prefixesOf,
   SPANS_GROUPS,
+  stalledText,
   undeclaredText,
 } from './declarations.ts';
 import {
@@ -65,36 +69,52 @@ function reserve(bytes: number[], state: StoreState, ring: KeyRing): void {
   }
 }
 
-/** Indexes come before the keys, so that they are complete when the cluster opens. */
+/** An index without a prefix covers only the home group, so it loses the keys that a copy newly spreads. */
+function shrunkIn(
+  state: StoreState,
+  ring: KeyRing,
+  { printable }: Pick<Voice, 'printable'>,
+): Gap[] {
+  const { groupCount, named } = state.settings!;
+  const before = groupCount > 1 ? prefixesIn(named.spreadPrefixes) : [];
+  const lost = prefixesIn(ring.spreadPrefixes).filter(
+    (it) => !before.some((old) => it.startsWith(old)),
+  );
+  if (!ring.isSplit || lost.length === 0) return [];
+  const effect = `has no prefix, so it loses the keys that start with ${lost.join(' ')}, which the cluster spreads`;
+  return fittingIn(state, ring)
+    .filter((it) => prefixesOf(it).includes(''))
+    .map((it) => ({
+      part: SEARCH_DECLARATIONS,
+      text: `${declarationText(it, printable)} ${effect}`,
+    }));
+}
+
+/** Indexes come after all keys, and the cluster opens once they are built. */
 function restorer(target: RestoreTarget): Restorer {
-  const { ring, counts, choices } = target;
-  const textOf = (declaration: Declaration) => declarationText(declaration, target.printable);
+  const { ring, counts, printable } = target;
+  const isAccepted = target.choices.skipsRefusedIndexes === true;
+  const textOf = (declaration: Declaration) => declarationText(declaration, printable);
+  const miss = (text: string): void => target.miss({ part: SEARCH_DECLARATIONS, text, isAccepted });
+  const declarations: Declaration[] = [];
+  /** The names of the indexes that the backup's cluster had not built yet. */
+  const unbuilt = new Set<string>();
   function demandNone(refused: readonly Declaration[], reason: string): void {
-    if (refused.length === 0 || choices.skipsRefusedIndexes) return;
+    if (refused.length === 0 || isAccepted) return;
     const names = refused.map(textOf).join(', ');
     target.fail('RESTORE_INDEX_REFUSED', `the cluster cannot hold ${names}: ${reason}`);
   }
   function leaveOut(declaration: Declaration, reason: string): void {
     counts.undeclared++;
-    target.say(`note: ${textOf(declaration)} is left out: ${reason}`);
-  }
-  function* declareAll(declarations: readonly Declaration[]): Talk {
-    for (const it of declarations) {
-      const refusal = yield* target.offer(groupOfIndex(ring, it[1]!)!, 0, bytesOfWords(it));
-      if (refusal === null) continue;
-      demandNone([it], refusal);
-      if (!isAlias(it)) counts.searchIndexes--;
-      leaveOut(it, refusal);
-    }
+    miss(`${textOf(declaration)} is left out: ${reason}`);
   }
   return {
-    demandFit: (state) => demandNone(spanningIn(state, ring), SPANS_GROUPS),
-    alwaysFits: (source) =>
-      choices.skipsRefusedIndexes === true ||
-      !ring.isSplit ||
-      (ring.groups === source.groups &&
-        ring.tagPatterns === source.tagPatterns &&
-        ring.spreadPrefixes === source.spreadPrefixes),
+    demandFit(state) {
+      demandNone(spanningIn(state, ring), SPANS_GROUPS);
+      const [shrunk] = isAccepted ? [] : shrunkIn(state, ring, target);
+      if (shrunk !== undefined) target.fail('RESTORE_INDEX_REFUSED', shrunk.text!);
+    },
+    alwaysFits: (source) => isAccepted || !ring.isSplit || isSameRing(ring, source),
     take(state) {
       for (const { words } of catalogOf(state).dropping) {
         const index = textOf(['FT.CREATE', ...words]);
@@ -102,12 +122,29 @@ function restorer(target: RestoreTarget): Restorer {
       }
       const fitting = fittingIn(state, ring);
       for (const it of spanningIn(state, ring)) leaveOut(it, SPANS_GROUPS);
-      for (const it of fitting.filter((each) => ring.isSplit && prefixesOf(each).includes(''))) {
-        const effect = `leaves out the keys that start with ${ring.spreadPrefixes}`;
-        target.say(`note: ${textOf(it)} has no prefix, and ${effect}`);
-      }
+      for (const { text } of shrunkIn(state, ring, target)) miss(text!);
+      for (const { name } of searchOf(state).unbuilt.keys()) unbuilt.add(name);
       counts.searchIndexes += fitting.filter((it) => !isAlias(it)).length;
-      return declareAll(fitting);
+      declarations.push(...fitting);
+      return null;
+    },
+    *finish() {
+      const names: string[] = [];
+      for (const it of declarations) {
+        const refusal = yield* target.offer(groupOfIndex(ring, it[1]!)!, 0, bytesOfWords(it));
+        if (refusal === null && !isAlias(it)) names.push(it[1]!);
+        if (refusal === null) continue;
+        demandNone([it], refusal);
+        if (!isAlias(it)) counts.searchIndexes--;
+        leaveOut(it, refusal);
+      }
+      const ask = (words: Question) =>
+        target.ask(groupOfIndex(ring, latin1(words[1] as Uint8Array))!, words);
+      for (const name of yield* awaitBuilds(names, ask, target.wait)) {
+        if (unbuilt.has(name))
+          target.say(`note: as in the backup, ${stalledText(name, printable)}`);
+        else miss(stalledText(name, printable));
+      }
     },
   };
 }
@@ -160,14 +197,19 @@ function* heldBy(standby: Standby, { settings, config }: StoreState): Talk<Decla
   return all.filter(([, name]) => groupOf(name!) === config.group);
 }
 
-/** Gives a standby the search indexes and aliases of one group of the source, and no others. */
+/**
+ * Gives a standby the search indexes and aliases of one group of the source, and no others. A step
+ * removes indexes before it writes keys, and declares them afterwards.
+ */
 function mirror(state: StoreState, standby: Standby): Mirrored {
   /** What the standby has once it has got all writes so far. */
   let held: readonly Declaration[] = [];
   /** The source's catalog that `held` was made from, or null. */
   let catalog: SearchCatalog | null = null;
-  const writesFrom = (before: readonly Declaration[]): Write[] =>
-    commandsBetween(before, held).map((it) => [groupFor(it, standby), 0, bytesOfWords(it)]);
+  /** The declarations that follow the keys of this step. */
+  let added: readonly Declaration[] = [];
+  let gaps: Gap[] = [];
+  const writeOf = (it: Declaration): Write => [groupFor(it, standby), 0, bytesOfWords(it)];
   return {
     *prepare({ kind }) {
       if (kind === 'round') return;
@@ -175,14 +217,22 @@ function mirror(state: StoreState, standby: Standby): Mirrored {
       // Without the log, only the standby can tell what it has.
       held = kind === 'catch-up' ? yield* heldBy(standby, state) : [];
     },
-    *writes() {
-      if (catalog === catalogOf(state)) return;
+    writes() {
+      added = [];
+      if (catalog === catalogOf(state)) return [];
       const before = held;
       [catalog, held] = [catalogOf(state), declarationsOf(state)];
-      yield* writesFrom(before);
+      const commands = commandsBetween(before, held);
+      added = commands.filter((it) => !isRemoval(it));
+      gaps = shrunkIn(state, standby.ring, standby);
+      return commands.filter(isRemoval).map(writeOf);
     },
-    // A flush of database 0 drops all indexes, also those that the same round has declared.
-    writesAfterFlush: (database) => (database === 0 ? writesFrom([]) : []),
+    noteFlush(database) {
+      // A flush of database 0 drops all indexes, also those that the source has declared again.
+      if (database === 0) added = held;
+    },
+    writesAfterKeys: () => added.map(writeOf),
+    gaps: () => gaps,
   };
 }
 

@@ -8,6 +8,7 @@
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import { TYPE } from '../../../commands/collection.ts';
+import { takesWholeCopy } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { readRecord } from '../../../engine/table/record.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
@@ -171,6 +172,7 @@ export class DraftSearch {
     }
     update.finish();
     draft.addedBytes += update.addedBytes;
+    draft.derivedBytes = update.addedBytes;
     this.#update = update;
     return true;
   }
@@ -181,10 +183,12 @@ export class DraftSearch {
     const { budget } = this.#state;
     const search = this.#search;
     const { spent } = budget;
+    // A copy cannot split one key, which its source may have indexed in a build.
+    const workMax = takesWholeCopy(this.#state) ? Number.POSITIVE_INFINITY : REQUEST_WORK_MAX;
     let pageBytes = 0;
     for (const definition of indexes) {
       const source = sourceOf(draft, key, definition, 'stored');
-      if (source !== null && update.work > REQUEST_WORK_MAX) return null;
+      if (source !== null && update.work > workMax) return null;
       const outcome = yield* analyze(definition, source, update);
       const { workBytes } = draft;
       yield* update.put(definition, name, outcome);

@@ -1,6 +1,6 @@
 /** The figures of FT.INFO. Each is a difference of two ranks of the tree, so none visits the documents. */
 
-import { countedBytes } from '../../../engine/quota/margins.ts';
+import { countedBytes, standbyRoomBytes, takesWholeCopy } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { documentIn, HEAD_BYTES, KIND, textIn } from './cells.ts';
 import type { Overlay } from './overlay.ts';
@@ -42,6 +42,8 @@ export function statusOf(state: StoreState, overlay: Overlay) {
   };
 }
 
-/** Whether the build must wait for room. */
+/** Whether the build must wait for room. A copy may need the margins that its source has used. */
 export const isQuotaFull = (state: StoreState): boolean =>
-  countedBytes(state, state.limitBytes) >= state.limitBytes;
+  takesWholeCopy(state)
+    ? standbyRoomBytes(state) <= 0
+    : countedBytes(state, state.limitBytes) >= state.limitBytes;

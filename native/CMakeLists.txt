@@ -71,7 +71,8 @@ endif()
 include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 
 # These tests start no thread, so TSan has nothing to find in them.
-set(APEX_ONE_THREAD base/crc32c base/wyhash load/draws load/histogram load/replies net/delimiter)
+set(APEX_ONE_THREAD base/bits base/crc32c base/wyhash load/draws load/histogram load/replies
+                    net/delimiter)
 
 # These tests cover code in headers, so they are optimized as the libraries are.
 set(APEX_HEADER_TESTS base/block_queue base/queues load/draws load/histogram)

@@ -6,6 +6,7 @@
 namespace apex::addon {
 
 void register_base(napi_env env, napi_value exports);
+void register_bits(napi_env env, napi_value exports);
 void register_disk(napi_env env, napi_value exports);
 void register_load(napi_env env, napi_value exports);
 void register_net(napi_env env, napi_value exports);

@@ -21,8 +21,8 @@ if(NOT APEX_NODE_HEADERS OR NOT EXISTS ${APEX_NODE_HEADERS}/uv.h)
 endif()
 
 # The bindings are a target of their own, so that they compile while the libraries do.
-add_library(apex_bindings OBJECT addon/addon.cc addon/base.cc addon/disk.cc addon/load.cc
-            addon/net.cc addon/tls.cc)
+add_library(apex_bindings OBJECT addon/addon.cc addon/base.cc addon/bits.cc addon/disk.cc
+            addon/load.cc addon/net.cc addon/tls.cc)
 target_include_directories(apex_bindings SYSTEM PRIVATE ${APEX_NODE_HEADERS})
 target_compile_definitions(apex_bindings PRIVATE NAPI_VERSION=8)
 

@@ -1,7 +1,8 @@
-add_library(apex_base STATIC base/crc32c.cc base/key_lookup.cc base/pool.cc base/region.cc
-            base/wakeup.cc base/wyhash.cc)
+add_library(apex_base STATIC base/bits.cc base/crc32c.cc base/key_lookup.cc base/pool.cc
+            base/region.cc base/wakeup.cc base/wyhash.cc)
 target_link_libraries(apex_base PUBLIC Threads::Threads)
 
+apex_test(base bits)
 apex_test(base block_queue)
 apex_test(base crc32c)
 apex_test(base pool)

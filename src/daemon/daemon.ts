@@ -15,6 +15,7 @@
 
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { accelerateBits } from '../base/bit-kernels.ts';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import { NOBODY, type NodeId } from '../base/units.ts';
@@ -317,6 +318,7 @@ export class Daemon {
   #build(config: NodeConfig): { readonly node: Node; readonly driver: NodeDriver } {
     const { disk, journal, raftTrace } = this.#options;
     accelerateCrc32c(disk.addon?.crc32c ?? null);
+    accelerateBits(disk.addon);
     const observer = raftTrace === null ? null : new RaftTracer((event) => raftTrace.take(event));
     const memory = openMemory(disk.addon);
     const ports: NodePorts = {

@@ -3,6 +3,7 @@
  * trusts them, and aborts the process on a wrong type.
  */
 
+import type { BitKernels } from '../../base/bit-kernels.ts';
 import type { FoundKeys, KeyLookup, LookupTable } from '../../base/key-lookup.ts';
 import type { NetBinding } from './net-binding.ts';
 import type { NativeTlsSettings } from './tls.ts';
@@ -30,7 +31,7 @@ export interface LoadAccess {
 type SoughtKeys =
   Parameters<KeyLookup['find']> extends [...infer Keys, LookupTable, FoundKeys] ? Keys : never;
 
-export interface Addon {
+export interface Addon extends BitKernels {
   readonly version: number;
   /** Of bytes [from, to). */
   crc32c(bytes: Uint8Array, from: number, to: number, seed: number): number;

@@ -1,9 +1,11 @@
 /**
  * The commands that count distinct elements in a string (sketch.ts).
  *
- * Redis' PFCOUNT stores its estimate in the value. Here it is a read, so it only uses one that it finds.
+ * Redis' PFCOUNT stores its estimate in the value. Here it uses one that it finds there, and keeps its
+ * own in estimates.ts.
  */
 
+import { kernelsFor } from '../../../base/bit-kernels.ts';
 import { Murmur } from '../../../base/hashing/murmur.ts';
 import { I64_MAX, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
@@ -25,6 +27,7 @@ import {
   SHALLOW,
 } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';
+import { recallEstimate, rememberEstimate } from './estimates.ts';
 import {
   denseRank,
   estimate,
@@ -124,14 +127,27 @@ function* unionOf(args: Arguments, keys: KeySpace, first: Sketch) {
   return union;
 }
 
-function* pfcount(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const first = sketchOf(keys, keys.string(args, 1));
+/** Whether the estimate may come from estimates.ts. */
+const isRemembered = (args: Arguments, keys: KeySpace, key: StringKey | null): key is StringKey =>
+  args.count === 2 && key?.exists === true && keys.isLoneRead;
+
+const pfcount: Run = (args, keys, out) => {
+  const key = keys.string(args, 1);
+  const known = isRemembered(args, keys, key) ? recallEstimate(keys, key) : -1;
+  return known < 0 ? countUnion(args, keys, out, key) : out.integer(known);
+};
+
+function* countUnion(args: Arguments, keys: KeySpace, out: RespWriter, key: StringKey | null): Job {
+  const first = sketchOf(keys, key);
   if (typeof first === 'string') return out.error(first);
   const kept = args.count === 2 ? first.keptEstimate : null;
   if (kept !== null) return out.bigint(kept);
   const union = yield* unionOf(args, keys, first);
   if (typeof union === 'string') return out.error(union);
   const count = estimate(union.registers);
+  if (isRemembered(args, keys, key) && Number.isSafeInteger(count)) {
+    rememberEstimate(keys, key, count);
+  }
   // Only a forged value counts so many. Redis' integer overflows then.
   out.bigint(count > I64_MAX ? I64_MIN : BigInt(count));
 }
@@ -142,12 +158,14 @@ function* pfmerge(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if (typeof sketch === 'string') return out.error(sketch);
   const union = yield* unionOf(args, keys, sketch);
   if (typeof union === 'string') return out.error(union);
-  if (union.hasDense) sketch.makeDense();
-  for (let index = 0; index < REGISTERS; index++) {
-    const rank = union.registers[index]!;
-    if (rank === 0) continue;
-    if (!raise(keys, sketch, index, rank)) return out.error(DAMAGED);
-    if (!sketch.isDense && keys.isDue) yield;
+  const { registers } = union;
+  if (union.hasDense) sketch.setRegisters(registers);
+  for (let index = 0; !sketch.isDense; index++) {
+    if (registers[index] === 0) index += kernelsFor(registers).runLength(registers.subarray(index), 0);
+    if (index === REGISTERS) break;
+    if (!raise(keys, sketch, index, registers[index]!)) return out.error(DAMAGED);
+    if (sketch.isDense) sketch.setRegisters(registers);
+    else if (keys.isDue) yield;
   }
   store(keys, key!, sketch);
   out.raw('+OK\r\n');

@@ -6,6 +6,7 @@
  * runs of equal registers, and becomes dense when it grows. The same additions give the same bytes
  * as in Redis, so a value can move between the two at any time.
  */
+import { kernelsFor } from '../../../base/bit-kernels.ts';
 import { getU32 } from '../../../base/bytes.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { squareRoot } from '../../../base/trigonometry.ts';
@@ -132,16 +133,11 @@ export class Sketch {
   /** Raises each of `registers` to this sketch's. */
   mergeInto(registers: Uint8Array): boolean {
     const bytes = this.#bytes;
-    let index = 0;
     if (this.isDense) {
-      for (let at = HEAD_BYTES; at < DENSE_BYTES; at += 3) {
-        let four = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
-        for (const end = index + 4; index < end; index++, four >>= 6) {
-          if ((four & 0x3f) > registers[index]!) registers[index] = four & 0x3f;
-        }
-      }
+      kernelsFor(registers).raiseRegisters(registers, bytes.subarray(HEAD_BYTES));
       return true;
     }
+    let index = 0;
     for (let at = HEAD_BYTES; at < this.size; at += bytesOf(bytes[at]!)) {
       const rank = rankOf(bytes[at]!);
       const end = index + lengthAt(bytes, at);
@@ -153,17 +149,21 @@ export class Sketch {
     return index === REGISTERS;
   }
 
-  makeDense(): boolean {
-    if (this.isDense) return true;
-    const registers = new Uint8Array(REGISTERS);
-    if (!this.mergeInto(registers)) return false;
-    const dense = new Uint8Array(DENSE_BYTES);
-    dense.set(this.#bytes.subarray(0, HEAD_BYTES));
-    dense[FORM_AT] = DENSE;
-    this.#bytes = dense;
+  /** Makes the sketch dense, with these registers. */
+  setRegisters(registers: Uint8Array): void {
+    const head = this.#bytes.slice(0, HEAD_BYTES);
+    this.#bytes = this.#memory.allocate(DENSE_BYTES);
+    this.#bytes.set(head);
+    this.#bytes[FORM_AT] = DENSE;
+    kernelsFor(registers).packRegisters(this.#bytes.subarray(HEAD_BYTES), registers);
     this.size = DENSE_BYTES;
     this.isChanged = true;
-    for (let index = 0; index < REGISTERS; index++) this.raise(index, registers[index]!);
+  }
+
+  #makeDense(): boolean {
+    const registers = new Uint8Array(REGISTERS);
+    if (!this.mergeInto(registers)) return false;
+    this.setRegisters(registers);
     return true;
   }
 
@@ -180,7 +180,7 @@ export class Sketch {
     const { size } = this;
     const bytes = this.#bytes;
     if (size > VALID_BYTES_MAX) return false;
-    if (rank > SPARSE_RANK_MAX) return this.makeDense() && this.raise(index, rank);
+    if (rank > SPARSE_RANK_MAX) return this.#makeDense() && this.raise(index, rank);
     let at = HEAD_BYTES;
     let previous = at;
     let start = 0;
@@ -201,7 +201,7 @@ export class Sketch {
     pushRun(runs, old, end - index - 1);
     const grown = size + runs.length - (next - at);
     if (grown > Math.max(size, SPARSE_BYTES_MAX))
-      return this.makeDense() && this.raise(index, rank);
+      return this.#makeDense() && this.raise(index, rank);
     this.#own(grown);
     this.#bytes.copyWithin(at + runs.length, next, size);
     for (let n = 0; n < runs.length; n++) this.#bytes[at + n] = runs[n]!;
@@ -225,14 +225,16 @@ export class Sketch {
 
 /** 1 / (2 ln 2). */
 const ALPHA = 0.7213475204444817;
+/** The number of registers with each rank. It holds nothing between calls. */
+const RANK_COUNTS = new Int32Array(64);
 
 /**
  * The number of distinct elements, after Ertl, "New cardinality estimation algorithms for
  * HyperLogLog sketches" (2017), algorithm 6. It is infinite if all registers are full.
  */
 export function estimate(registers: Uint8Array): number {
-  const counts = new Int32Array(64);
-  for (let index = 0; index < REGISTERS; index++) counts[registers[index]!]!++;
+  const counts = RANK_COUNTS;
+  kernelsFor(registers).countRanks(counts, registers);
   let sum = REGISTERS * tau(1 - counts[RANK_MAX]! / REGISTERS);
   for (let rank = RANK_MAX - 1; rank > 0; rank--) sum = (sum + counts[rank]!) / 2;
   sum += REGISTERS * sigma(counts[0]! / REGISTERS);

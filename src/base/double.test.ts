@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest';
-import { formatDouble, formatFixed, type OutOfRange, parseDouble, roundToEven } from './double.ts';
+import {
+  clearDigits,
+  formatDouble,
+  formatFixed,
+  grisu2,
+  type OutOfRange,
+  parseDouble,
+  roundToEven,
+} from './double.ts';
 import { newPrng, nextBelow } from './prng.ts';
 import { asciiBytes } from './text.ts';
 
@@ -74,4 +82,19 @@ test('fixed decimals and whole numbers round a half to the even side, as in C', 
     ...['10000000000000000000000.000000', '-inf'],
   ]);
   expect([0.5, 1.5, 2.5, 2.51].map(roundToEven)).toEqual([0, 2, 2, 3]);
+});
+
+test('the digits without big integers are those of Grisu2, and most numbers have them', () => {
+  const prng = newPrng([1]);
+  const digit = () => nextBelow(prng, 10);
+  const numbers = Array.from({ length: 30_000 }, (_, n) => {
+    const digits = Array.from({ length: 1 + (n % 19) }, digit).join('');
+    return n < 12
+      ? 1 / (2 << n)
+      : Number(`0.1${digits}e${nextBelow(prng, 18) - 2}`) * (1 + digit());
+  }).filter((size) => !Number.isInteger(size));
+  const clear = numbers.filter((size) => clearDigits(size) !== null);
+  const textOf = (digits: typeof clearDigits, size: number) => JSON.stringify(digits(size));
+  expect(clear.filter((size) => textOf(clearDigits, size) !== textOf(grisu2, size))).toEqual([]);
+  expect(clear.length).toBeGreaterThan(0.9 * numbers.length);
 });

@@ -33,6 +33,8 @@ export function parseDouble(
 ): number {
   const plain = readPlain(bytes, from, to);
   if (!Number.isNaN(plain) || to - from > TEXT_BYTES_MAX) return plain;
+  const infinity = readInfinity(bytes, from, to);
+  if (!Number.isNaN(infinity)) return infinity;
   const value = readFloat(decodeUtf8(bytes, from, to), BINARY64);
   if (value === null) return Number.NaN;
   const sign = bytes[from] === 0x2d ? -1 : 1;
@@ -66,12 +68,24 @@ function readPlain(bytes: Uint8Array, from: number, to: number): number {
   return first === from ? size : -size;
 }
 
+/** `+inf` and `-inf`, with which most intervals of scores end. NaN for anything else. */
+function readInfinity(bytes: Uint8Array, from: number, to: number): number {
+  const isInf =
+    to - from === 4 &&
+    bytes[from + 1] === 0x69 &&
+    bytes[from + 2] === 0x6e &&
+    bytes[from + 3] === 0x66;
+  if (isInf && bytes[from] === 0x2b) return Number.POSITIVE_INFINITY;
+  return isInf && bytes[from] === 0x2d ? Number.NEGATIVE_INFINITY : Number.NaN;
+}
+
 /** Not for NaN. */
 export function formatDouble(value: number): string {
   if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : `${value}`;
   const size = Math.abs(value);
   if (Number.isInteger(value) && size <= WHOLE_MAX) return `${BigInt(value)}`;
-  const text = size === Number.POSITIVE_INFINITY ? 'inf' : layOut(grisu2(size));
+  const text =
+    size === Number.POSITIVE_INFINITY ? 'inf' : layOut(clearDigits(size) ?? grisu2(size));
   return value < 0 ? `-${text}` : text;
 }
 
@@ -112,6 +126,48 @@ function layOut({ digits, exponent }: Decimal): string {
   return `${digits[0]}${fraction}e${whole > 0 ? '+' : ''}${whole - 1}`;
 }
 
+/** Multiplying by it splits a double into two halves whose products are exact (Dekker, 1971). */
+const SPLITTER = 0x800_0001;
+
+function upperHalf(value: number): number {
+  const scaled = SPLITTER * value;
+  return scaled - (scaled - value);
+}
+
+/**
+ * The digits of `grisu2`, without big integers. It tries one more decimal at a time, until the nearest number with
+ * so many lies within half a step of `size`. Grisu2's own rounding errors matter only near that edge, or
+ * between two such numbers. Then, and for a whole or a tiny number, the result is null.
+ */
+export function clearDigits(size: number): Decimal | null {
+  if (size < 0.001 || Number.isInteger(size)) return null;
+  BITS.setFloat64(0, size);
+  BITS.setInt32(0, (BITS.getInt32(0) & 0x7ff0_0000) - (53 << 20));
+  BITS.setInt32(4, 0);
+  const halfStep = BITS.getFloat64(0);
+  const high = upperHalf(size);
+  const low = size - high;
+  for (let decimals = 1; decimals < EXACT_TENS.length; decimals++) {
+    const ten = EXACT_TENS[decimals]!;
+    const tenHigh = upperHalf(ten);
+    const product = size * ten;
+    const error =
+      high * tenHigh - product + high * (ten - tenHigh) + low * tenHigh + low * (ten - tenHigh);
+    const whole = Math.floor(product);
+    const rest = product - whole + error;
+    const more = Math.floor(rest + 0.5);
+    const distance = Math.abs(rest - more);
+    if (distance > 1.01 * halfStep * ten) continue;
+    if (distance > 0.99 * halfStep * ten || distance > 0.45) return null;
+    const isExact = whole + more <= Number.MAX_SAFE_INTEGER;
+    return {
+      digits: `${isExact ? whole + more : BigInt(whole) + BigInt(more)}`,
+      exponent: -decimals,
+    };
+  }
+  return null;
+}
+
 /** Every eighth power of ten, as 64 rounded bits · 2^exponent. */
 const POWERS = Array.from({ length: 87 }, (_, row) => {
   const power = 8 * row - 348;
@@ -127,7 +183,7 @@ const DECIMALS = 17;
 const HALF = 1n << 63n;
 
 /** `size` is positive and finite. */
-function grisu2(size: number): Decimal {
+export function grisu2(size: number): Decimal {
   BITS.setFloat64(0, size);
   const biased = BITS.getUint16(0) >>> 4;
   const stored = BITS.getBigUint64(0) & (HIDDEN_BIT - 1n);

@@ -9,9 +9,17 @@ export const NO_ROW = -1;
 
 export class KeyIndex {
   count = 0;
-  #hashes = new Int32Array(ROWS_KEPT);
-  #next = new Int32Array(ROWS_KEPT);
-  #buckets = new Int32Array(ROWS_KEPT).fill(NO_ROW);
+  #hashes: Int32Array;
+  #next: Int32Array;
+  #buckets: Int32Array;
+
+  /** It starts with room for at least so many rows, which are at least 2. */
+  constructor(expectedRows = ROWS_KEPT) {
+    const rows = 1 << (32 - Math.clz32(expectedRows - 1));
+    this.#hashes = new Int32Array(rows);
+    this.#next = new Int32Array(rows);
+    this.#buckets = new Int32Array(rows).fill(NO_ROW);
+  }
 
   /** The latest row with this hash. */
   first(hash: number): number {

@@ -26,6 +26,13 @@ export class Arena {
   readonly #large = new LargeBuffer();
   /** The last piece that began the slab. Replies often have one length, and a view takes 104 bytes. */
   #first = this.bytes;
+  #words: DataView | null = null;
+
+  /** A view of `bytes`, for loops that write whole words. */
+  get words(): DataView {
+    this.#words ??= new DataView(this.bytes.buffer);
+    return this.#words;
+  }
 
   get pendingBytes(): number {
     return this.used - this.start;
@@ -72,5 +79,6 @@ export class Arena {
   #use(bytes: Uint8Array<ArrayBuffer>): void {
     this.bytes = bytes;
     this.#first = bytes;
+    this.#words = null;
   }
 }

@@ -200,6 +200,8 @@ const FIRST_LEVELS = {
   jsonAsInRedis: 8,
   /** A restore or a standby takes whatever its source has accepted, also with search indexes, and starts without held pops. A standby can remove one of etcd's leases. */
   wholeCopies: 8,
+  /** COPY and the set operations that store their result fill whole pages, and sorting skips what is in order. That takes less time, and less of a script's fuel. */
+  wholePages: 8,
 };
 
 /** The first feature level that has each capability. */

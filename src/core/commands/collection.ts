@@ -5,6 +5,7 @@
  * a value. Finding, adding and removing a cell costs a logarithm of their number.
  */
 import type { ExpiringFields } from './cells/expiring-fields.ts';
+import type { RespWriter } from './writer.ts';
 
 /** The bytes [at, at + bytes) of `source`. */
 export interface Span {
@@ -31,6 +32,23 @@ export const ORDER = {
   /** By the bytes of the key. */
   BYTES: 2,
 } as const;
+
+export const PART = { KEY: 1, VALUE: 2 } as const;
+
+/** What a reply has of each cell. */
+export interface CellParts {
+  /** PART bits. */
+  readonly parts: number;
+  /** So many bytes at the start of the key are left out. */
+  readonly skippedBytes: number;
+}
+
+/** Adds cells to an empty sequence of a fresh collection. Nothing else may use the sequence before `end`. */
+export interface Filler {
+  /** The cell must come after all others in the order of a large sequence. Only ORDER.HASH needs `hash`. */
+  add(key: Span, value: Span, hash: number): void;
+  end(): void;
+}
 
 /**
  * A counted sequence with one current cell.
@@ -61,6 +79,17 @@ export interface Cells {
   seekHash(hash: number): boolean;
   next(): boolean;
   previous(): boolean;
+  /**
+   * Writes the next cells of the same leaf as bulk strings, at most `most`, and returns their number. It
+   * counts the work of as many calls of `next`. Afterwards only `next` or a new search may follow.
+   */
+  writeFollowing(out: RespWriter, parts: CellParts, most: number): number;
+  /** Call it before a series of `findKeyOf`, between which the sequence neither moves nor changes. */
+  beginFinding(): void;
+  /** Only in ORDER.HASH: the same as `find(other.key)`, with the same work. It is faster while `other` moves forward. */
+  findKeyOf(other: Cells): boolean;
+  /** Only in ORDER.HASH: what `hash` is for this key in a large sequence. It counts the work of hashing. */
+  hashOf(key: Span): number;
 
   /** Adds a cell, or replaces its value. True: the key is new. */
   put(key: Span, value: Span): boolean;
@@ -70,6 +99,8 @@ export interface Cells {
   insert(rank: number, value: Span): void;
   /** Only in ORDER.BYTES: adds a cell whose key is greater than all others. */
   append(key: Span, value: Span): void;
+  /** Only from the capability `wholePages` on. */
+  filler(): Filler;
   /** These two act on the current cell. */
   setValue(value: Span): void;
   remove(): void;

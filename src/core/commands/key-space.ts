@@ -39,6 +39,8 @@ export interface KeySpace extends RequestMeter {
   fresh(type: CollectionType): Collection;
   /** Replaces a key of any type, and its expiry, by a fresh collection. An empty one deletes it. */
   assign(args: Arguments, word: number, fresh: Collection): void;
+  /** Right after `isDue` was false: so much work, or as many bytes of the reply, cannot make it true. */
+  readonly slack: number;
   /** Whether 1/`share` of the request's limits on replies and on work is still unused. */
   hasRoom(share: number): boolean;
   /** What a request that drains a queue may still add to the quota. It can be negative. */

@@ -12,6 +12,8 @@ import type { Span } from './collection.ts';
 const CR = 13;
 const LF = 10;
 const LOW_PART = { DIGITS: 9, LIMIT: 1_000_000_000 } as const;
+/** It holds nothing between calls. */
+const DIGITS = new Uint8Array(10);
 
 export class RespWriter {
   readonly arena = new Arena();
@@ -126,6 +128,15 @@ export class RespWriter {
     else this.string(text);
   }
 
+  /** The same as `double` for a natural number below 2^31, without a string. */
+  wholeDouble(value: number): void {
+    if (this.isResp3) this.#header(0x2c, value, 0);
+    else {
+      const from = putDigits(DIGITS, DIGITS.length, value, 1);
+      this.bulk(DIGITS, from, DIGITS.length - from);
+    }
+  }
+
   /** Text for people, which a RESP3 client shows without escapes. */
   verbatim(text: string): void {
     if (this.isResp3) this.raw(`=${text.length + 4}\r\ntxt:${text}\r\n`);
@@ -179,6 +190,15 @@ export class RespWriter {
 
   /** Writes a line with a natural number, and reserves `more` bytes. Returns their offset. */
   #header(kind: number, number: number, more: number): number {
+    if (number < 10) {
+      const at = this.arena.reserve(4 + more);
+      const { bytes } = this.arena;
+      bytes[at] = kind;
+      bytes[at + 1] = 0x30 + number;
+      bytes[at + 2] = CR;
+      bytes[at + 3] = LF;
+      return at + 4;
+    }
     let digits = 1;
     for (let rest = number; rest >= 10; rest = (rest / 10) | 0) digits++;
     const at = this.arena.reserve(digits + 3 + more);

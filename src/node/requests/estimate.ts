@@ -9,6 +9,7 @@
 import { WORK } from '../../core/budget/budget.ts';
 import type { CommandView } from '../../core/command.ts';
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
+import { SCANNED_CELLS } from '../../core/commands/cells/scan.ts';
 import {
   COMMAND,
   type Command,
@@ -37,6 +38,17 @@ const LINE_WORK = 4 * WORK.KEY;
 /** What a request costs more than GET and PUT, which have a fast path. */
 export const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
+/** A connection may have so many short SCANs open. Their keys may be long, so it is not more. */
+const OPEN_SCANS_MAX = 8;
+
+function scanWork({ config: { limits } }: RequestsView, args: Arguments): number {
+  if (args.spanBytes > 2 * SHORT_PATTERN_BYTES) return limits.openWorkMax;
+  const work = WORK.KEY * SCANNED_CELLS.cells(args, SCAN_KEYS_MAX);
+  return Math.min(
+    limits.openWorkMax,
+    Math.max(work, Math.floor(limits.openWorkMax / OPEN_SCANS_MAX)),
+  );
+}
 const WORD_WORK = 16 * WORK.STEP;
 /** The work of compiling one byte of a script. */
 const COMPILE_WORK = 16 * WORK.STEP;
@@ -112,6 +124,7 @@ export class Estimator {
     this.#key.database = database;
     if (command.cost === 'script') return this.#scriptWork(node, command, args);
     if (command.cost === 'page') return this.#pageWork(node, args);
+    if (command.split === 'by-cursor') return scanWork(node, args);
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
     let work = WORK.KEY;
     for (let at = 0; (command.flags & COMMAND.WRITES) !== 0 && at < node.groups.length; at++) {

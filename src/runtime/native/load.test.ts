@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { type BitKernels, PLAIN_KERNELS } from '../../base/bit-kernels.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { Wyhash } from '../../base/hash.ts';
 import { loadAddon, loadAddonFrom } from './load.ts';
@@ -33,6 +34,24 @@ describe.skipIf(addon === null)(`the addon (skipped without it: ${reason})`, () 
       const from = Math.min(length, length % 5);
       expect(addon!.crc32c(bytes, from, length, 9)).toBe(crc32c(bytes, from, length, 9));
     }
+  });
+
+  test.each([0, 48, 9600])('its kernels give the same results as ours for %i bytes', (length) => {
+    const source = Uint8Array.from({ length: length + 1 }, (_, at) => (at * at) >> 3).subarray(1);
+    const resultsOf = (kernels: BitKernels) => {
+      const registers = source.toReversed().map((byte) => byte & 63);
+      const [packed, counts] = [new Uint8Array(0.75 * length), new Int32Array(64)];
+      kernels.raiseRegisters(registers, source);
+      kernels.packRegisters(packed, registers);
+      kernels.countRanks(counts, registers);
+      const combined = [source.slice(), source.slice(), source.slice()] as const;
+      kernels.combineBits(combined[0], packed, -1, 0);
+      kernels.combineBits(combined[1], packed, -1, -1);
+      kernels.combineBits(combined[2], packed, 0, -1);
+      const run = kernels.runLength(source.slice().fill(255, 0, -9), 255);
+      return { registers, packed, counts, combined, run, ones: kernels.countOnes(source) };
+    };
+    expect(resultsOf(addon!)).toEqual(resultsOf(PLAIN_KERNELS));
   });
 
   test('its hash is the same as ours', () => {

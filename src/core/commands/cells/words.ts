@@ -2,8 +2,16 @@
 import { I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
-import type { Cells, Collection, CollectionType } from '../collection.ts';
+import {
+  type CellParts,
+  type Cells,
+  type Collection,
+  type CollectionType,
+  type Filler,
+  PART,
+} from '../collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { type Portion, portion, type Run } from '../row.ts';
@@ -46,15 +54,18 @@ export function rankRange(first: number, last: number, count: number) {
   return { from, to: Math.max(from, Math.min(count, (last < 0 ? count + last : last) + 1)) };
 }
 
-/** Runs `write` at `count` cells, from `rank` up or down. They must exist. */
+/** `count` cells that exist, from `rank` up or down. */
+export interface CellRange {
+  readonly rank: number;
+  readonly count: number;
+  readonly isDown?: boolean;
+}
+
+/** Runs `write` at each cell. */
 export function* eachCell(
   cells: Cells,
   keys: KeySpace,
-  {
-    rank,
-    count,
-    isDown,
-  }: { readonly rank: number; readonly count: number; readonly isDown?: boolean },
+  { rank, count, isDown }: CellRange,
   write: () => void,
 ): Job {
   for (let n = 0; n < count; n++) {
@@ -65,6 +76,47 @@ export function* eachCell(
     if (keys.isDue) yield;
   }
 }
+
+export const KEYS: CellParts = { parts: PART.KEY, skippedBytes: 0 };
+export const VALUES: CellParts = { parts: PART.VALUE, skippedBytes: 0 };
+export const KEYS_AND_VALUES: CellParts = { parts: PART.KEY | PART.VALUE, skippedBytes: 0 };
+
+/** Writing a leaf or a small sequence counts less work than this, with the bytes of its reply. */
+const LEAF_WORK_MAX = 128 * 1024;
+
+/**
+ * Writes these parts of each cell as bulk strings. It takes a leaf at a time unless the job could be due
+ * inside that leaf, so it pauses at the same cells as `eachCell`.
+ */
+export function* writeCells(
+  cells: Cells,
+  keys: KeySpace,
+  out: RespWriter,
+  { rank, count, isDown }: CellRange,
+  parts: CellParts,
+): Job {
+  const { key, value } = cells;
+  const { skippedBytes } = parts;
+  for (let n = 0; n < count; ) {
+    if (n++ === 0) cells.seek(rank);
+    else if (isDown === true) cells.previous();
+    else cells.next();
+    if ((parts.parts & PART.KEY) !== 0)
+      out.bulk(key.source, key.at + skippedBytes, key.bytes - skippedBytes);
+    if ((parts.parts & PART.VALUE) !== 0) out.span(value);
+    if (keys.isDue) yield;
+    else if (n < count && isDown !== true && keys.slack > LEAF_WORK_MAX) {
+      n += cells.writeFollowing(out, parts, count - n);
+      if (keys.isDue) yield;
+    }
+  }
+}
+
+/** Returns `cells.filler()`. Below its feature level, the result adds each cell by a search. */
+export const fillerOf = (cells: Cells, keys: KeySpace): Filler =>
+  keys.level >= SINCE.wholePages
+    ? cells.filler()
+    : { add: (key, value) => void cells.add(key, value), end() {} };
 
 /** The same cells at a higher cost: the command sorts them, or finds, adds or removes another cell for each. */
 export const costly = ({ cells }: Portion): Portion => portion(cells, 4 * WORK.KEY);

@@ -7,7 +7,7 @@
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { type Budget, WORK } from '../../budget/budget.ts';
-import { EMPTY, ORDER, type Span } from '../../commands/collection.ts';
+import { type Cells, EMPTY, ORDER, type Span } from '../../commands/collection.ts';
 import type { KeyHash } from '../table/key-hash.ts';
 import {
   CELL_HEAD_BYTES,
@@ -128,6 +128,47 @@ export class Cursor {
 
   find(key: Span): boolean {
     return this.locate(key) && this.load();
+  }
+
+  beginFinding(): void {
+    this.soughtHash = HASH_MAX;
+  }
+
+  /** Two trees have the same order, so the key is mostly a few cells further in the same leaf. */
+  findKeyOf(other: Cells): boolean {
+    const { key } = other;
+    if (this.root === 0 || other.isSmall) return this.find(key);
+    const hash = other.hash | 0;
+    const { leaf, end, space } = this;
+    let { at, index } = this;
+    // With hashes on both sides of it in this leaf, no separator equals the hash. A descent then has a known cost.
+    let isNear = hash > this.soughtHash;
+    if (isNear) {
+      for (; at < end && hashAt(leaf, at + CELL_HEAD_BYTES) < hash; at += leaf[at]!) index++;
+      const after = at < end && hashAt(leaf, at + CELL_HEAD_BYTES) === hash ? at + leaf[at]! : at;
+      isNear = after < end && hashAt(leaf, after + CELL_HEAD_BYTES) > hash;
+    }
+    space.budget.spent += PAGE_WORK + key.bytes;
+    space.visit(SEARCH_VISITS);
+    this.soughtHash = hash;
+    if (!isNear) {
+      this.#descendByHash(key);
+      return this.#searchByHash(key) && this.load();
+    }
+    space.budget.spent += PAGE_WORK * this.depth;
+    this.at = at;
+    this.index = index;
+    const isFound =
+      hashAt(leaf, at + CELL_HEAD_BYTES) === hash && this.#compare(key, leaf, at) === 0;
+    return isFound && this.load();
+  }
+
+  hashOf(key: Span): number {
+    const { budget, hash } = this.space;
+    budget.spent += PAGE_WORK + key.bytes;
+    if (key === this.key && this.root !== 0) return hashAt(this.leaf, this.at + CELL_HEAD_BYTES);
+    hash.hash(key.source, key.at, key.at + key.bytes);
+    return hash.high >>> 1;
   }
 
   seekFrom(key: Span): number {

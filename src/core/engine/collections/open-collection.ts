@@ -267,7 +267,7 @@ export class OpenCollection implements Collection, Owner {
     if (source.expiring !== null) this.withDeadlines();
     this.#metaBytes.set(source.#metaBytes);
     for (const [n, sequence] of this.sequences.entries()) {
-      yield* sequence.copy(source.sequences[n]!, isDue);
+      yield* sequence.copy(source.sequences[n]!, this.#space.level >= SINCE.wholePages, isDue);
     }
   }
 

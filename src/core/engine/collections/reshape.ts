@@ -45,7 +45,7 @@ const JOINED = new Uint8Array(BODY_BYTES + CELL_BYTES_MAX);
 const JOINED_WORDS = new DataView(JOINED.buffer);
 
 /** Adds to the totals of the tree, and of the cells that lead to the page at `depth`. */
-function addToPath(tree: Cursor, depth: number, count: number, quota: number): void {
+export function addToPath(tree: Cursor, depth: number, count: number, quota: number): void {
   const { pages } = tree.space;
   tree.count += count;
   tree.bytes += quota;

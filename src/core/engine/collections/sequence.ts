@@ -9,15 +9,20 @@ import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import type { Job } from '../../budget/job.ts';
 import {
   CELL_OVERHEAD_BYTES,
+  type CellParts,
   type Cells,
   copyOf,
   EMPTY,
+  type Filler,
   ORDER,
   type Span,
 } from '../../commands/collection.ts';
+import type { RespWriter } from '../../commands/writer.ts';
 import { Cursor, type Workspace } from './cursor.ts';
 import { dropTree, linkRoot } from './garbage.ts';
+import { writeFollowing } from './leaf-replies.ts';
 import { CELL_HEAD_BYTES, PAGE, VALUE_IS_BLOB } from './page.ts';
+import { PageFiller } from './page-filler.ts';
 import { cutFromLeaf, cutRange, insertIntoLeaf, rebalance } from './reshape.ts';
 
 const ROOM_BYTES_MIN = 128;
@@ -62,6 +67,10 @@ export class Sequence extends Cursor implements Cells {
     this.bytes = bytes;
   }
 
+  writeFollowing(out: RespWriter, parts: CellParts, most: number): number {
+    return writeFollowing(this, out, parts, most);
+  }
+
   put(key: Span, value: Span): boolean {
     if (this.add(key, value)) return true;
     this.setValue(value);
@@ -85,6 +94,10 @@ export class Sequence extends Cursor implements Cells {
     this.moveTo(this.count);
     this.#insertHere(key, value);
     this.#owner.touch();
+  }
+
+  filler(): Filler {
+    return new PageFiller(this, (key, value) => this.append(key, value));
   }
 
   setValue(value: Span): void {
@@ -132,14 +145,21 @@ export class Sequence extends Cursor implements Cells {
   }
 
   /** Gives this empty sequence the cells of `source`, in their order. It does not tell the owner. */
-  *copy(source: Sequence, isDue: () => boolean): Job {
+  *copy(source: Sequence, fillsPages: boolean, isDue: () => boolean): Job {
     if (!source.isSmall) this.#growToTree();
-    for (let has = source.seek(0); has; has = source.next()) {
+    const append = (key: Span, value: Span): void => {
       this.moveTo(this.count);
-      if (!source.isSmall && this.order === ORDER.HASH) this.soughtHash = source.hash;
-      this.#insertHere(source.key, source.value);
+      this.#insertHere(key, value);
+    };
+    const filler = fillsPages ? new PageFiller(this, append) : null;
+    const hasHashes = !source.isSmall && this.order === ORDER.HASH;
+    for (let has = source.seek(0); has; has = source.next()) {
+      this.soughtHash = hasHashes ? source.hash | 0 : 0;
+      if (filler === null || source.isSmall) append(source.key, source.value);
+      else filler.add(source.key, source.value, this.soughtHash);
       if (isDue()) yield;
     }
+    filler?.end();
   }
 
   /** Whether it is still small with this many more cells and bytes. */

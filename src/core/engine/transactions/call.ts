@@ -193,6 +193,12 @@ export class StoreCall implements Translation, KeySpace {
     return budget.isSpent || this.isTooLarge;
   }
 
+  get slack(): number {
+    const { budget, workBytes } = this.#draft;
+    const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
+    return Math.min(budget.limit - budget.spent - 1, replyRoom, TX_WORK_BYTES_MAX - workBytes) | 0;
+  }
+
   hasRoom(share: number): boolean {
     const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
     const workRoom = TX_WORK_BYTES_MAX - this.#draft.workBytes;

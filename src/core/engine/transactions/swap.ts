@@ -43,7 +43,8 @@ function* addNames(draft: Draft, keys: KeySpace, database: number, names: Sorter
     keys.charge(WORK.KEY / 2);
     if (!walk.exists) continue;
     hasLease = walk.type === TYPE.LEASE;
-    names.addOnce({ source: walk.bytes, at: walk.keyAt, bytes: walk.keyBytes }, 0);
+    const name = { source: walk.bytes, at: walk.keyAt, bytes: walk.keyBytes };
+    names.addOnce(name, 0, keys.hashOf(name));
   }
   draft.database = selected;
   return !hasLease;

@@ -72,6 +72,8 @@ function boundsAround(center: Position, sideMeters: number, upMeters: number): B
 
 /** Far more than the rounding of two ways to the same distance. */
 const SLACK = 1.000001;
+/** Up to this angle in radians, a sine is within a thousandth of its angle, also when both are squared. */
+const SMALL_ANGLE = 0.03;
 
 export class Circle implements Area {
   readonly center: Position;
@@ -79,6 +81,8 @@ export class Circle implements Area {
   readonly reachMeters: number;
   readonly work = DISTANCE_WORK;
   readonly #cosine: number;
+  /** The least product of that cosine and the one of a latitude within SMALL_ANGLE. */
+  readonly #cosinesMin: number;
   /** A position with a larger haversine is outside. That spares it the root and the arc sine. */
   readonly #haversineMax: number;
 
@@ -87,6 +91,7 @@ export class Circle implements Area {
     this.bounds = boundsAround(center, radiusMeters, radiusMeters);
     this.reachMeters = radiusMeters;
     this.#cosine = cosine(center.latitude * DEGREE);
+    this.#cosinesMin = this.#cosine * Math.max(0, this.#cosine - SMALL_ANGLE);
     // An angle is at least its sine.
     const halfAngle = radiusMeters / (2 * EARTH_RADIUS_METERS);
     this.#haversineMax = SLACK * halfAngle * halfAngle;
@@ -97,6 +102,11 @@ export class Circle implements Area {
     const north = metersNorth(center.latitude, position.latitude);
     if (north > SLACK * reachMeters) return OUTSIDE;
     const east = radiansEast(center, position);
+    // A lower bound of the haversine rejects most positions without a sine.
+    const up = north / EARTH_RADIUS_METERS;
+    const least = 0.999 * ((up * up + this.#cosinesMin * east * east) / 4);
+    if (least > this.#haversineMax && up < SMALL_ANGLE && Math.abs(east) < SMALL_ANGLE)
+      return OUTSIDE;
     const found = haversine(east, center.latitude, position.latitude, this.#cosine);
     if (found > this.#haversineMax) return OUTSIDE;
     const distance = east === 0 ? north : metersOf(found);

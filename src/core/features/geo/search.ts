@@ -30,7 +30,7 @@ import { UNIT_SYNTAX, writeDistance, writePosition } from './words.ts';
 
 /** So much work on a member counts as one byte for the request's limit. */
 const WORK_PER_BYTE = 16;
-const USUAL_MATCHES = 64;
+const USUAL_MATCHES = 128;
 
 class Matches {
   /** Their members and distances. For DESC those are negative. */
@@ -40,8 +40,8 @@ class Matches {
   readonly #query: Query;
   readonly #keys: KeySpace;
 
-  constructor(query: Query, keys: KeySpace) {
-    this.sorter = new Sorter(keys, USUAL_MATCHES, 32 * USUAL_MATCHES);
+  constructor(query: Query, keys: KeySpace, members: number) {
+    this.sorter = new Sorter(keys, Math.min(members, USUAL_MATCHES));
     this.#query = query;
     this.#keys = keys;
   }
@@ -121,7 +121,7 @@ const search = (form: Form): Run =>
     const query = new Query(form, args, keys, zset);
     const fault = yield* query.read();
     if (fault !== null) return out.error(fault);
-    const matches = new Matches(query, keys);
+    const matches = new Matches(query, keys, zset.cells.count);
     if (zset.exists) yield* matches.find(orderedOf(zset));
     if (query.target === 0) return yield* matches.write(out);
     const result = keys.fresh(ZSET);

@@ -17,8 +17,12 @@ import {
   CELL_PER_WORD,
   COUNTED_CELLS,
   eachCell,
+  KEYS,
+  KEYS_AND_VALUES,
   ONE_CELL,
   removeKeys,
+  VALUES,
+  writeCells,
 } from '../../commands/cells/words.ts';
 import { type Cells, type Span, spanOf } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
@@ -125,8 +129,11 @@ const listParts =
     const { count } = expiring ?? cells;
     if (hasFields && hasValues) out.map(count);
     else out.array(count);
-    return eachCell(cells, keys, { rank: 0, count: cells.count }, () => {
-      if (expiring?.isExpired(cells.key) === true) return;
+    const all = { rank: 0, count: cells.count };
+    const parts = hasFields ? (hasValues ? KEYS_AND_VALUES : KEYS) : VALUES;
+    if (expiring === null) return writeCells(cells, keys, out, all, parts);
+    return eachCell(cells, keys, all, () => {
+      if (expiring.isExpired(cells.key)) return;
       if (hasFields) out.span(cells.key);
       if (hasValues) out.span(cells.value);
     });

@@ -6,7 +6,6 @@ import type { Arguments } from '../../commands/arguments.ts';
 import {
   COUNTED_CELLS,
   countOption,
-  eachCell,
   multiPop,
   NOT_POSITIVE,
   ONE_CELL,
@@ -15,6 +14,8 @@ import {
   rankRange,
   readAtLeast,
   readSigned,
+  VALUES,
+  writeCells,
 } from '../../commands/cells/words.ts';
 import { type Cells, type Collection, copyOf, type Span } from '../../commands/collection.ts';
 import { type Events, emits, type KeyEvent, keyEvent } from '../../commands/events.ts';
@@ -79,7 +80,7 @@ function* popMany(
   const isDown = side === 'RIGHT';
   out.array(count);
   const rank = isDown ? cells.count - 1 : 0;
-  yield* eachCell(cells, keys, { rank, count, isDown }, () => out.span(cells.value));
+  yield* writeCells(cells, keys, out, { rank, count, isDown }, VALUES);
   const from = isDown ? cells.count - count : 0;
   cells.removeRange(from, from + count);
 }
@@ -156,7 +157,7 @@ const withRange =
     const { from, to } = rankRange(first, last, cells.count);
     if (!isTrimming) {
       out.array(to - from);
-      return eachCell(cells, keys, { rank: from, count: to - from }, () => out.span(cells.value));
+      return writeCells(cells, keys, out, { rank: from, count: to - from }, VALUES);
     }
     // As in Redis, it counts as a change even if it removes nothing.
     if (list.exists) list.touch();

@@ -1,10 +1,12 @@
 /** Intersections, unions and differences of sets. */
 import { equalRanges } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
+import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { readAtLeast } from '../../commands/cells/words.ts';
+import { compareSpans } from '../../commands/cells/sorter.ts';
+import { fillerOf, readAtLeast } from '../../commands/cells/words.ts';
 import { type Cells, EMPTY, type Span } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -20,24 +22,34 @@ import {
 } from '../../commands/row.ts';
 import { SET } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
+import { SMALL } from '../../engine/collections/open-collection.ts';
 
-/** Gives `take` the members of the result, until it returns false. A union repeats members. */
-type Combine = (sets: Cells[], keys: KeySpace, take: (member: Span) => boolean) => Job;
+/** Gets a set whose current member belongs to the result. It returns whether it wants more. */
+type Take = (set: Cells) => boolean;
+
+/** Passes the members of the result to `take`. A union repeats members. */
+type Combine = (sets: Cells[], keys: KeySpace, take: Take) => Job;
+
+/** A merge looks at every set for each member, so with more sets it is slower than searching. */
+const MERGED_SETS_MAX = 16;
+/** The index of a union starts with room for at most so many members. */
+const INDEXED_FIRST_MAX = 4096;
 
 /** The members of `first` that all `others` have, or that none has. */
 function* filter(
-  [first, others]: readonly [Cells, Iterable<Cells>],
+  [first, others]: readonly [Cells, readonly Cells[]],
   isWanted: boolean,
   keys: KeySpace,
-  take: (member: Span) => boolean,
+  take: Take,
 ): Job {
+  for (const other of others) other.beginFinding();
   members: for (let has = first.seek(0); has; has = first.next()) {
     if (keys.isDue) yield;
-    for (const other of others) {
-      if (other.find(first.key) !== isWanted) continue members;
+    for (let n = 0; n < others.length; n++) {
+      if (others[n]!.findKeyOf(first) !== isWanted) continue members;
       if (keys.isDue) yield;
     }
-    if (!take(first.key)) return;
+    if (!take(first)) return;
   }
 }
 
@@ -49,16 +61,34 @@ const intersect: Combine = (sets, keys, take) => {
   const smallest = sets.reduce((least, set) => (set.count < least.count ? set : least));
   const others = distinctNonEmpty(sets);
   others.delete(smallest);
-  return filter([smallest, others], true, keys, take);
+  return filter([smallest, [...others]], true, keys, take);
 };
 
 const subtract: Combine = function* ([first, ...rest], keys, take) {
   const others = distinctNonEmpty(rest);
-  if (!others.has(first!)) yield* filter([first!, others], false, keys, take);
+  if (!others.has(first!)) yield* filter([first!, [...others]], false, keys, take);
 };
 
 const unite: Combine = function* (sets, keys, take) {
   for (const set of distinctNonEmpty(sets)) yield* filter([set, []], true, keys, take);
+};
+
+/** The union of large sets, in their common order and without repeats. */
+const merge: Combine = function* (sets, keys, take) {
+  let open = sets.filter((set) => set.seek(0));
+  while (open.length > 0) {
+    let least = open[0]!;
+    for (let n = 1; n < open.length; n++) {
+      const set = open[n]!;
+      const order = set.hash - least.hash || compareSpans(set.key, least.key);
+      if (order < 0) least = set;
+      else if (order === 0 && !set.next()) open.splice(n--, 1);
+    }
+    keys.spend(open.length * (WORK.STEP + least.key.bytes));
+    take(least);
+    if (!least.next()) open = open.filter((set) => set !== least);
+    if (keys.isDue) yield;
+  }
 };
 
 /** The sets in the words [from, to), for reading. Null: one has another type. */
@@ -75,9 +105,14 @@ function* setsIn(args: Arguments, keys: KeySpace, from: number, to: number) {
 
 /** Finds members in the reply itself, so that a union needs no second copy of them. */
 class Written {
-  readonly #index = new KeyIndex();
+  readonly #index: KeyIndex;
   /** Two numbers for each member: the mark after its bytes, and their length. */
   readonly #places: number[] = [];
+
+  constructor(sets: readonly Cells[]) {
+    const members = sets.reduce((sum, { count }) => sum + count, 2);
+    this.#index = new KeyIndex(Math.min(members, INDEXED_FIRST_MAX));
+  }
 
   /** Writes the member, unless it is written already. */
   write({ source, at, bytes }: Span, hash: number, out: RespWriter): void {
@@ -97,28 +132,50 @@ const reply = (combine: Combine): Run =>
   function* (args, keys, out): Job {
     const sets = yield* setsIn(args, keys, 1, args.count);
     if (sets === null) return out.error(WRONG_TYPE_TEXT);
-    const written = combine === unite ? new Written() : null;
+    const written = combine === unite ? new Written(sets) : null;
     const { mark } = out;
     let count = 0;
-    yield* combine(sets, keys, (member) => {
+    yield* combine(sets, keys, (set) => {
       const before = out.mark;
-      if (written === null) out.span(member);
-      else written.write(member, keys.hashOf(member), out);
+      if (written === null) out.span(set.key);
+      else written.write(set.key, set.hashOf(set.key), out);
       if (out.mark > before) count++;
       return true;
     });
     out.insertHeader(mark, 'set', count);
   };
 
+/** The sets of a union that are merged. A small result keeps the order of insertion, so it has none. */
+function mergedOf(sets: readonly Cells[], keys: KeySpace): Cells[] {
+  if (keys.level < SINCE.wholePages) return [];
+  return [...new Set(sets.filter(({ count }) => count > SMALL.cells))].slice(0, MERGED_SETS_MAX);
+}
+
 const store = (combine: Combine): Run =>
   function* (args, keys, out): Job {
     const sets = yield* setsIn(args, keys, 2, args.count);
     if (sets === null) return out.error(WRONG_TYPE_TEXT);
     const result = keys.fresh(SET);
-    yield* combine(sets, keys, (member) => {
-      result.cells.add(member, EMPTY);
+    const filler = fillerOf(result.cells, keys);
+    const add: Take = ({ key }) => {
+      result.cells.add(key, EMPTY);
       return true;
-    });
+    };
+    // The members of one large set come in the order of the result's tree.
+    const append: Take = (set) => {
+      if (set.isSmall) return add(set);
+      filler.add(set.key, EMPTY, set.hash | 0);
+      return true;
+    };
+    const merged = combine === unite ? mergedOf(sets, keys) : null;
+    yield* merged === null ? combine(sets, keys, append) : merge(merged, keys, append);
+    filler.end();
+    if (merged !== null)
+      yield* unite(
+        sets.filter((set) => !merged.includes(set)),
+        keys,
+        add,
+      );
     keys.assign(args, 1, result);
     out.integer(result.cells.count);
   };

@@ -8,11 +8,12 @@ import { randomCells } from '../../commands/cells/random.ts';
 import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../../commands/cells/scan.ts';
 import {
   COUNTED_CELLS,
-  eachCell,
+  KEYS,
   NOT_POSITIVE,
   onKey,
   readAtLeast,
   removeKeys,
+  writeCells,
 } from '../../commands/cells/words.ts';
 import { type Cells, EMPTY } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
@@ -62,7 +63,7 @@ const smismember = onKey(SET, function* (cells, args, keys, out): Job {
 });
 
 const writeAll = (cells: Cells, keys: KeySpace, out: RespWriter): Job =>
-  eachCell(cells, keys, { rank: 0, count: cells.count }, () => out.span(cells.key));
+  writeCells(cells, keys, out, { rank: 0, count: cells.count }, KEYS);
 
 /** Redis returns a small set of integers in ascending order, and programs have come to rely on it. */
 const smembers = onKey(SET, function* (cells, _, keys, out): Job {

@@ -164,7 +164,7 @@ function* sorted(
   keys: KeySpace,
   weightOf: (element: Span) => Span | null = (element) => element,
 ): Job<Order | null> {
-  const sorter = new Sorter(keys);
+  const sorter = new Sorter(keys, cells.count);
   const least = keys.isFollowing ? 0 : NORMAL_MIN;
   for (let has = cells.seek(0); has; has = cells.next()) {
     const element = current();
@@ -186,7 +186,7 @@ function* sortedByTexts(
   keys: KeySpace,
   textOf: (element: Span) => Span | null,
 ): Job<Order> {
-  const [elements, texts] = [new Sorter(keys), new Sorter(keys)];
+  const [elements, texts] = [new Sorter(keys, cells.count), new Sorter(keys, cells.count)];
   let has = cells.seek(isDown ? cells.count - 1 : 0);
   for (; has; has = isDown ? cells.previous() : cells.next()) {
     const text = textOf(current());

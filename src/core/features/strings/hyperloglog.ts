@@ -161,7 +161,8 @@ function* pfmerge(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const { registers } = union;
   if (union.hasDense) sketch.setRegisters(registers);
   for (let index = 0; !sketch.isDense; index++) {
-    if (registers[index] === 0) index += kernelsFor(registers).runLength(registers.subarray(index), 0);
+    if (registers[index] === 0)
+      index += kernelsFor(registers).runLength(registers.subarray(index), 0);
     if (index === REGISTERS) break;
     if (!raise(keys, sketch, index, registers[index]!)) return out.error(DAMAGED);
     if (sketch.isDense) sketch.setRegisters(registers);

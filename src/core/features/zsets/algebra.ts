@@ -12,7 +12,7 @@ import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../c
 import { commands, EXPANDS, GROWS, type KeyWords, READS, type Run } from '../../commands/row.ts';
 import { SET, ZSET } from '../../commands/value-types.ts';
 import { beginMembers, readingWork, readScore, scoreIn, writeMember } from './scores.ts';
-import { addMember } from './sorted-set.ts';
+import { fillSortedSet } from './sorted-set.ts';
 
 type Operation = 'union' | 'inter' | 'diff';
 /** The end of the command's name. */
@@ -104,11 +104,12 @@ function* intersect(
 ): Job {
   const [first, ...others] = bySize(inputs);
   const { cells } = first!;
+  for (const other of others) other.cells.beginFinding();
   members: for (let has = cells.seek(0); has; has = cells.next()) {
     if (keys.isDue) yield;
     let score = orZero(weighted(first!, aggregate));
     for (const other of others) {
-      if (other.cells !== cells && !other.cells.find(cells.key)) continue members;
+      if (other.cells !== cells && !other.cells.findKeyOf(cells)) continue members;
       score = aggregated(aggregate, score, weighted(other, aggregate));
       keys.charge(8 * WORK.STEP);
       if (keys.isDue) yield;
@@ -122,7 +123,7 @@ function* unite({ inputs, aggregate }: Request, keys: KeySpace, result: Sorter):
     const { cells } = input;
     for (let has = cells.seek(0); has; has = cells.next()) {
       const score = orZero(weighted(input, aggregate));
-      const row = result.addOnce(cells.key, score);
+      const row = result.addOnce(cells.key, score, cells.hashOf(cells.key));
       if (row !== null) result.scores[row] = aggregated(aggregate, result.scores[row]!, score);
       if (keys.isDue) yield;
     }
@@ -132,21 +133,27 @@ function* unite({ inputs, aggregate }: Request, keys: KeySpace, result: Sorter):
 function* subtract({ inputs: [first, ...rest] }: Request, keys: KeySpace, result: Sorter): Job {
   const { cells } = first!;
   const others = new Set(rest.map((input) => input.cells).filter(({ count }) => count > 0));
+  for (const other of others) other.beginFinding();
   members: for (let has = !others.has(cells) && cells.seek(0); has; has = cells.next()) {
     if (keys.isDue) yield;
     for (const other of others) {
-      if (other.find(cells.key)) continue members;
+      if (other.findKeyOf(cells)) continue members;
       if (keys.isDue) yield;
     }
     result.add(cells.key, weighted(first!, 'SUM'));
   }
 }
 
+function expectedRows(operation: Operation, { inputs }: Request): number {
+  if (operation !== 'union') return inputs[0]!.cells.count;
+  return inputs.reduce((rows, { cells }) => rows + cells.count, 0);
+}
+
 const combine = (operation: Operation, outcome: '' | 'store'): Run =>
   function* (args, keys, out): Job {
     const request = yield* readRequest(args, keys, operation, outcome);
     if (typeof request === 'string') return out.error(request);
-    const result = new Sorter(keys);
+    const result = new Sorter(keys, expectedRows(operation, request));
     if (operation === 'union') yield* unite(request, keys, result);
     else if (operation === 'diff') yield* subtract(request, keys, result);
     else {
@@ -156,18 +163,18 @@ const combine = (operation: Operation, outcome: '' | 'store'): Run =>
       });
     }
     yield* result.sort();
-    const stored = outcome === 'store' ? keys.fresh(ZSET) : null;
-    if (stored === null) beginMembers(out, result.count, request.hasScores);
-    for (const row of result.order) {
-      const member = result.memberOf(row);
-      const score = result.scores[row]!;
-      if (stored === null) writeMember(out, member, request.hasScores ? score : null, keys);
-      else addMember(stored, member, score);
+    if (outcome === 'store') {
+      const stored = keys.fresh(ZSET);
+      yield* fillSortedSet(stored, result, keys);
+      keys.assign(args, 1, stored);
+      return out.integer(result.count);
+    }
+    beginMembers(out, result.count, request.hasScores);
+    for (let rank = 0; rank < result.count; rank++) {
+      const row = result.order[rank]!;
+      writeMember(out, result.memberOf(row), request.hasScores ? result.scores[row]! : null, keys);
       if (keys.isDue) yield;
     }
-    if (stored === null) return;
-    keys.assign(args, 1, stored);
-    out.integer(result.count);
   };
 
 const zintercard: Run = function* (args, keys, out): Job {

@@ -7,10 +7,12 @@ import {
   ALL_CELLS_COSTLY,
   costly,
   eachCell,
+  fillerOf,
   RANGE_OF_CELLS,
   rankRange,
+  writeCells,
 } from '../../commands/cells/words.ts';
-import type { Ranks } from '../../commands/collection.ts';
+import { type CellParts, PART, type Ranks } from '../../commands/collection.ts';
 import { emits, emitsStored } from '../../commands/events.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
@@ -29,8 +31,8 @@ import {
 } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
 import { type By, readInterval } from './intervals.ts';
-import { beginMembers, scoreIn, writeMember } from './scores.ts';
-import { addMember, memberOf, orderedOf, removeRanks } from './sorted-set.ts';
+import { beginMembers, SCORE_BYTES, scoreIn, writeMember } from './scores.ts';
+import { appendMember, memberOf, orderedOf, removeRanks } from './sorted-set.ts';
 
 /** What a command's name decides. Null: its options do. */
 interface Form {
@@ -86,6 +88,8 @@ function limited({ from, to }: Ranks, { by, isReversed, offset, limit }: Options
   return { rank: isReversed ? to - 1 - skipped : from + skipped, count, isDown: isReversed };
 }
 
+const MEMBERS: CellParts = { parts: PART.KEY, skippedBytes: SCORE_BYTES };
+
 const range = (form: Form): Run =>
   function* (args, keys, out): Job {
     const options = readOptions(args, form);
@@ -98,15 +102,18 @@ const range = (form: Form): Run =>
     const part = limited(interval(ordered, keys), options);
     if (form.source === 1) {
       beginMembers(out, part.count, options.hasScores);
+      if (!options.hasScores) return yield* writeCells(ordered, keys, out, part, MEMBERS);
       return yield* eachCell(ordered, keys, part, () =>
-        writeMember(out, memberOf(ordered), options.hasScores ? scoreIn(ordered.key) : null, keys),
+        writeMember(out, memberOf(ordered), scoreIn(ordered.key), keys),
       );
     }
     const result = keys.fresh(ZSET);
     const rank = part.isDown ? part.rank - part.count + 1 : part.rank;
+    const filler = fillerOf(orderedOf(result), keys);
     yield* eachCell(ordered, keys, { rank, count: part.count }, () => {
-      addMember(result, memberOf(ordered), scoreIn(ordered.key));
+      appendMember(result, filler, memberOf(ordered), scoreIn(ordered.key));
     });
+    filler.end();
     keys.assign(args, 1, result);
     out.integer(part.count);
   };

@@ -61,7 +61,8 @@ export const writingWork = (score: number): number =>
 
 export function writeScore(out: RespWriter, score: number, keys: KeySpace): void {
   keys.spend(writingWork(score));
-  out.double(formatDouble(score));
+  if (score > 0 && (score | 0) === score) out.wholeDouble(score | 0);
+  else out.double(formatDouble(score));
 }
 
 /** The header of members that may have scores. RESP3 has a pair for each, and RESP2 one flat list. */

@@ -5,8 +5,18 @@
  */
 import { copyBytes } from '../../../base/copy.ts';
 import type { Job } from '../../budget/job.ts';
-import { type Cells, type Collection, EMPTY, type Span } from '../../commands/collection.ts';
+import { SINCE } from '../../capabilities.ts';
+import type { Sorter } from '../../commands/cells/sorter.ts';
+import { fillerOf } from '../../commands/cells/words.ts';
+import {
+  type Cells,
+  type Collection,
+  EMPTY,
+  type Filler,
+  type Span,
+} from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import { SMALL } from '../../engine/collections/open-collection.ts';
 import { putScore, SCORE_BYTES } from './scores.ts';
 
 /** They hold nothing between commands, or while one is paused. */
@@ -49,6 +59,42 @@ export function addMember(zset: Collection, member: Span, score: number): boolea
   if (!zset.cells.add(member, scoreOf(key))) return false;
   orderedOf(zset).add(key, EMPTY);
   return true;
+}
+
+/** Adds a member that comes after all others. `ordered` fills the ordered sequence. */
+export function appendMember(zset: Collection, ordered: Filler, member: Span, score: number): void {
+  const key = orderedKey(score, member);
+  zset.cells.add(member, scoreOf(key));
+  ordered.add(key, EMPTY, 0);
+}
+
+/** Fills a fresh sorted set from rows that are sorted. A large one gets each tree's cells in that tree's order. */
+export function* fillSortedSet(zset: Collection, rows: Sorter, keys: KeySpace): Job {
+  const { count, scores } = rows;
+  const ordered = fillerOf(orderedOf(zset), keys);
+  const hashes =
+    keys.level >= SINCE.wholePages && count > SMALL.cells ? new Float64Array(count) : null;
+  for (let rank = 0; rank < count; rank++) {
+    const row = rows.order[rank]!;
+    const member = rows.memberOf(row);
+    if (hashes === null) appendMember(zset, ordered, member, scores[row]!);
+    else {
+      ordered.add(orderedKey(scores[row]!, member), EMPTY, 0);
+      hashes[row] = zset.cells.hashOf(member);
+    }
+    if (keys.isDue) yield;
+  }
+  ordered.end();
+  if (hashes === null) return;
+  yield* rows.sort(hashes);
+  const byMember = zset.cells.filler();
+  for (let rank = 0; rank < count; rank++) {
+    const row = rows.order[rank]!;
+    putScore(SHORT_SCORE.source, 0, scores[row]!);
+    byMember.add(rows.memberOf(row), SHORT_SCORE, hashes[row]! | 0);
+    if (keys.isDue) yield;
+  }
+  byMember.end();
 }
 
 /** The member is the current cell of `zset.cells`. */

@@ -30,7 +30,7 @@ import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts
 import { trackKeys } from './commands/tracking.ts';
 import { guardWords } from './commands/watch.ts';
 import { type AnyCommand, refuse, WAIT } from './local.ts';
-import { withReceivers } from './receivers.ts';
+import { withLoneReceivers, withReceivers } from './receivers.ts';
 import { type Call, RESP_FLAG, type RespState } from './state.ts';
 import { findCommand, nameOf } from './table.ts';
 import { waitOf } from './waits.ts';
@@ -46,7 +46,6 @@ const PLAIN_BYTES_MAX = KEY_BYTES_MAX;
 const NOT_PLAIN =
   COMMAND.BLOCKS |
   COMMAND.CATALOG |
-  COMMAND.PUBLISHES |
   COMMAND.LOCAL |
   COMMAND.PAGED |
   COMMAND.DROPS |
@@ -251,7 +250,8 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { login } = state;
   if (isWritingScript && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
   requests.pushWords(state.connection, frame, args, isWritingScript ? login.scriptAuthor : null);
-  describeRow(state, requests, REPLIES);
+  const isMessage = (command.flags & COMMAND.PUBLISHES) !== 0;
+  describeRow(state, requests, isMessage ? withLoneReceivers(out, command.isSharded) : REPLIES);
   call.lone = command;
   call.database = state.database;
   return true;

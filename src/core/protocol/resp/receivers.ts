@@ -3,7 +3,8 @@
  * subscribers are not replicated. They are counted when the request arrives.
  */
 import { WORK } from '../../budget/budget.ts';
-import type { Reply } from '../../commands/replies.ts';
+import type { Arguments } from '../../commands/arguments.ts';
+import { REPLIES, type Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { STATUS } from '../../types.ts';
@@ -19,27 +20,31 @@ const DELIVERY_WORK = 32 * WORK.STEP;
  */
 export function withReceivers(out: ProtocolOut, reply: Reply): Reply {
   const { frame, call } = out;
-  const { pubsub } = call.server;
   const list = call.listReader;
   list.begin(frame.source, frame.valueAt, frame.valueAt + frame.valueBytes);
-  const { args } = list;
-  const tally = { matching: 0, receivers: 0 };
   const counts: number[] = [];
-  let hasReceivers = false;
   list.skipConditions();
   for (let left = list.commands; left > 0; left--) {
-    tally.receivers = 0;
     const command = list.next();
-    if (hasFlag(command, COMMAND.PUBLISHES)) {
-      pubsub.countReceivers(command.isSharded, args.view(1), tally);
-      out.credit -= tally.receivers * (DELIVERY_WORK + args.bytes[2]!);
-    }
-    counts.push(tally.receivers);
-    hasReceivers ||= tally.receivers > 0;
+    const isMessage = hasFlag(command, COMMAND.PUBLISHES);
+    counts.push(isMessage ? countReceivers(out, list.args, command.isSharded) : 0);
   }
   list.end();
-  out.credit -= tally.matching;
+  const hasReceivers = counts.some((count) => count > 0);
   return hasReceivers ? patched(out.rewritten, counts, reply) : reply;
+}
+
+/** The same for the one command in `out.call`, which publishes. */
+export function withLoneReceivers(out: ProtocolOut, isSharded: boolean): Reply {
+  const count = countReceivers(out, out.call.args, isSharded);
+  return count > 0 ? patched(out.rewritten, [count], REPLIES) : REPLIES;
+}
+
+function countReceivers(out: ProtocolOut, args: Arguments, isSharded: boolean): number {
+  const tally = { matching: 0, receivers: 0 };
+  out.call.server.pubsub.countReceivers(isSharded, args.view(1), tally);
+  out.credit -= tally.matching + tally.receivers * (DELIVERY_WORK + args.bytes[2]!);
+  return tally.receivers;
 }
 
 /** `reply` reads a copy of the store's replies that has the counts. */

@@ -10,6 +10,7 @@ type Entry = readonly [Command, summary: string, load: () => Promise<{ benchmark
 // biome-ignore format: a table
 const BENCHMARKS: readonly Entry[] = [
   [program.command('valkey'), 'the requests that programs send, against Valkey: one node and three', () => import('./redis/valkey.ts')],
+  [program.command('commands'), "every command's CPU against Valkey's, the worst first; the other interfaces", () => import('./commands/command.ts')],
   [program.command('writes'), 'writes and job queues against Valkey: warm, cold and after a takeover', () => import('./redis/writes.ts')],
   [program.command('regressions'), 'many loads against another checkout, beside the noise', () => import('./redis/regressions.ts')],
   [program.command('redelivery'), 'LPUSH with BRPOP, with redelivery and without', () => import('./redis/redelivery.ts')],

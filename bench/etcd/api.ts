@@ -32,7 +32,10 @@ const FLAGS = {
 
 const ours = () => nodes('APEX-KV', { size: 3 });
 
-async function cpu(go: GoLoad, flags: flag.ValuesOf<typeof FLAGS>): Promise<Report> {
+export async function measureCpu(
+  go: GoLoad,
+  flags: Pick<flag.ValuesOf<typeof FLAGS>, 'rounds' | 'ops' | 'warmUp'>,
+): Promise<Report> {
   const calls =
     (op: 'put' | 'get'): Load =>
     async (server) => {
@@ -121,7 +124,7 @@ export const benchmark = defineBenchmark(FLAGS, async (flags) => {
   await using cleanup = new AsyncDisposableStack();
   const go = await buildGoLoad('.', cleanup);
   return joinReports({
-    cpu: flags.only.includes('cpu') && (await cpu(go, flags)),
+    cpu: flags.only.includes('cpu') && (await measureCpu(go, flags)),
     list: flags.only.includes('list') && (await list(go)),
     updates: flags.only.includes('updates') && (await updates(go, flags.updates)),
   });

@@ -193,6 +193,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-net', run: 'node bench/main.ts net' },
   { name: 'bench-secure', run: 'node bench/main.ts secure' },
   { name: 'bench-valkey', run: 'node bench/main.ts valkey', programs: VALKEY },
+  { name: 'bench-commands', run: 'node bench/main.ts commands --only commands,http,tools', short: '--ms 1 --ops 1000 --keys 10000', programs: VALKEY },
   { name: 'bench-writes', run: 'node bench/main.ts writes', short: TINY_RUNS, programs: VALKEY },
   { name: 'bench-regressions', run: 'node bench/main.ts regressions --against .', short: TINY_RUNS, programs: VALKEY },
   { name: 'bench-redelivery', run: 'node bench/main.ts redelivery', short: '--rounds 1 --jobs 500' },

@@ -1,4 +1,4 @@
-/** What a contestant is, and how it is started. nodes.ts, redis.ts and etcd.ts have the kinds. */
+/** What a contestant is, and how it is started. nodes.ts, redis.ts, etcd.ts and postgres.ts have the kinds. */
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -41,8 +41,12 @@ export interface Etcd extends Processes {
   restart(): Promise<void>;
 }
 
+export interface Postgres extends Processes {
+  readonly kind: 'postgres';
+}
+
 /** A contestant that has been started. */
-export type Server = Nodes | Redis | Etcd;
+export type Server = Nodes | Redis | Etcd | Postgres;
 
 export interface Contestant<Kind extends Server = Server> {
   readonly name: string;

@@ -128,8 +128,8 @@ export async function metricsOf(server: Server): Promise<string> {
   return text;
 }
 
-/** The sum of a Prometheus series over its labels. */
-export function counterOf(metrics: string, name: string): number {
+/** The sum of a Prometheus series over its labels. `label`, such as `op="get"`, chooses among them. */
+export function counterOf(metrics: string, name: string, label = ''): number {
   const lines = metrics.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)$`, 'gm'));
-  return sum([...lines].map(([, value]) => Number(value)));
+  return sum([...lines].filter(([line]) => line.includes(label)).map(([, value]) => Number(value)));
 }

@@ -1,5 +1,11 @@
 /** Starts other programs, and reads from /proc what a process has used. Linux only. */
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
+import {
+  type ChildProcess,
+  execFile,
+  type SpawnOptions,
+  spawn,
+  spawnSync,
+} from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -41,8 +47,8 @@ export class Daemon {
   readonly #child: ChildProcess;
   readonly #said: string[] = [];
 
-  constructor(program: string, args: readonly string[]) {
-    this.#child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  constructor(program: string, args: readonly string[], options: SpawnOptions = {}) {
+    this.#child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
       stream.on('data', (chunk: Buffer) => {
         this.#said.push(`${chunk}`);
@@ -109,6 +115,21 @@ export function cpuMicrosOf(pid: number): number {
     micros += Number.parseInt(procFile(pid, `task/${thread}/schedstat`), 10) / 1000;
   }
   return micros;
+}
+
+/** The same with the children that still run. PostgreSQL has a process for each connection. */
+export function familyCpuMicrosOf(pid: number): number {
+  for (;;) {
+    const childrenOf = () => procFile(pid, `task/${pid}/children`);
+    const children = childrenOf();
+    try {
+      const family = [pid, ...(children.match(/\d+/g) ?? []).map(Number)];
+      return family.reduce((micros, each) => micros + cpuMicrosOf(each), 0);
+    } catch (error) {
+      // A child that has just ended now counts for its parent.
+      if (childrenOf() === children) throw error;
+    }
+  }
 }
 
 /**

@@ -14,7 +14,7 @@ import {
   sidesOf,
 } from './contest.ts';
 import { type Contestant, type Server, start } from './contestant.ts';
-import { cpuMicrosOf, machineCpuMicros } from './processes.ts';
+import { cpuMicrosOf, familyCpuMicrosOf, machineCpuMicros } from './processes.ts';
 import { type Schedule, sum } from './rounds.ts';
 
 export type Sent = Figures & { readonly requests: number };
@@ -67,11 +67,12 @@ export async function measure<Result extends { readonly requests: number }>(
   if (server.kind === 'nodes') await server.findLeader();
   await sender.prepare?.();
   const { pids } = server;
-  const before = pids.map(cpuMicrosOf);
+  const cpuOf = server.kind === 'postgres' ? familyCpuMicrosOf : cpuMicrosOf;
+  const before = pids.map(cpuOf);
   const machineBefore = machineCpuMicros();
   const sent = await sender.send();
   const machineCpuUs = (machineCpuMicros() - machineBefore) / sent.requests;
-  const each = pids.map((pid, at) => (cpuMicrosOf(pid) - before[at]!) / sent.requests);
+  const each = pids.map((pid, at) => (cpuOf(pid) - before[at]!) / sent.requests);
   return {
     ...sent,
     cpuUs: each[0]!,

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { CLIENTS, installPackages } from '../../test/system/redis/install.ts';
 import { addressOf, type Server } from '../driver/contestant.ts';
+import { urlOf } from '../driver/postgres.ts';
 import { openJobs } from './jobs.ts';
 import type { Opened } from './valkey-loads.ts';
 
@@ -25,25 +26,39 @@ interface Queue extends Client {
 
 /** The package is installed only on demand, so the compiler cannot read its types. */
 interface BullMq {
-  readonly Queue: new (name: string, options: object) => Queue;
+  readonly Queue: new (name: string, options: object, backend?: unknown) => Queue;
   readonly Worker: new (
     name: string,
     run: (job: Job) => Promise<number>,
     options: object,
+    backend?: unknown,
   ) => Client;
+  readonly createPostgresBackend: unknown;
 }
 
 export async function openBullMq(server: Server): Promise<Opened> {
   await installPackages();
-  const { Queue, Worker }: BullMq = createRequire(join(CLIENTS, 'package.json'))('bullmq');
+  const bullMq: BullMq = createRequire(join(CLIENTS, 'package.json'))('bullmq');
+  const { Queue, Worker } = bullMq;
+  // In PostgreSQL, BullMQ creates its own tables.
+  const [connection, backend] =
+    server.kind === 'postgres'
+      ? [{ connectionString: urlOf(server), migrate: true }, bullMq.createPostgresBackend]
+      : [addressOf(server), undefined];
   return await openJobs(async ({ done, fail }) => {
-    const [connection, concurrency] = [addressOf(server), BULLMQ_JOBS_AT_ONCE];
-    const queue = new Queue('rate', { connection }).on('error', fail);
-    const worker = new Worker('rate', async ({ data }) => -data, { connection, concurrency })
+    const concurrency = BULLMQ_JOBS_AT_ONCE;
+    const queue = new Queue('rate', { connection }, backend).on('error', fail);
+    await queue.waitUntilReady();
+    const worker = new Worker(
+      'rate',
+      async ({ data }) => -data,
+      { connection, concurrency },
+      backend,
+    )
       .on('completed', ({ data }: Job) => done(data))
       .on('failed', (_, error) => fail(error))
       .on('error', fail);
-    await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
+    await worker.waitUntilReady();
     const add = (job: number) => queue.add('negate', job, { removeOnComplete: true });
     return {
       producers: Array(concurrency).fill(add),

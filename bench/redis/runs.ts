@@ -1,4 +1,5 @@
 /** Gives the loads of valkey-loads.ts a size: each run lasts a time, or has a number of requests. */
+import type { Figures } from '../driver/contest.ts';
 import type { Server } from '../driver/contestant.ts';
 import * as flag from '../driver/flags.ts';
 import { counterOf, metricsOf } from '../driver/nodes.ts';
@@ -32,6 +33,17 @@ export function directShareOf(before: string, after: string): number | null {
   return all === 0 ? null : direct / all;
 }
 
+/** What the loaded node has done for each request between two moments. The reads of a job queue are its probes. */
+function countsOf(before: string, after: string, requests: number): Figures {
+  const each = (name: string, label?: string) =>
+    (counterOf(after, name, label) - counterOf(before, name, label)) / requests;
+  return {
+    entries: each('apex_raft_commits_total'),
+    syncs: each('apex_wal_fsync_duration_seconds_count'),
+    reads: each('apex_group_requests_total', 'op="get"') + each('apex_follower_reads_total'),
+  };
+}
+
 async function open(
   load: ValkeyLoad,
   server: Server,
@@ -53,11 +65,13 @@ export function timed(load: ValkeyLoad, { program, seconds, warmUp = 0 }: Timing
   return async (server, cleanup) => {
     const opened = await open(load, server, program, cleanup);
     let rate = 100 * load.connections * load.pipeline ** 0.5;
+    let sentRequests = 0;
     const nextRequests = () => inFlight * Math.max(4, Math.ceil((rate * seconds) / inFlight));
     const prepare = async () => opened.prepare?.(nextRequests());
     const send = async () => {
       const sent = await sendTo(opened, nextRequests());
       rate = sent.rate;
+      sentRequests += sent.requests;
       return sent;
     };
     const warmAt = performance.now() + 1000 * seconds;
@@ -66,9 +80,12 @@ export function timed(load: ValkeyLoad, { program, seconds, warmUp = 0 }: Timing
       lacking -= (await prepare().then(send)).requests;
     }
     const metrics = await metricsOf(server);
+    sentRequests = 0;
     const finish = async () => {
-      const share = directShareOf(metrics, await metricsOf(server));
-      return share === null ? {} : { directPercent: 100 * share };
+      const after = await metricsOf(server);
+      const share = directShareOf(metrics, after);
+      const counts = server.kind === 'nodes' ? countsOf(metrics, after, sentRequests) : {};
+      return share === null ? counts : { ...counts, directPercent: 100 * share };
     };
     return { prepare, send, finish };
   };

@@ -40,7 +40,7 @@ async function push(connection: RespConnection, job: number): Promise<void> {
 }
 
 /** Ends only by throwing, which it also does when its connection is closed. */
-async function work(connection: RespConnection, { done }: Outcomes): Promise<never> {
+async function work(connection: RespConnection, done: Outcomes['done']): Promise<never> {
   for (;;) {
     const reply = await connection.call('BRPOP', LIST, FETCH_SECONDS);
     if (reply.kind === '-') throw new Error(`BRPOP failed: ${textOf(reply)}`);
@@ -49,17 +49,31 @@ async function work(connection: RespConnection, { done }: Outcomes): Promise<nev
   }
 }
 
-export function openSidekiq(server: Server): Promise<Opened> {
+/** All threads add jobs as fast as they can, so the workers rarely wait. */
+export const openSidekiq = (server: Server) => open(server, false);
+
+/** One thread adds a job when the previous one is done, so all workers wait for each job. */
+export const openIdleSidekiq = (server: Server) => open(server, true);
+
+function open(server: Server, isIdle: boolean): Promise<Opened> {
   // A timeout would set a timer for each request. jobs.ts notices a server that hangs.
   const connect = () => new RespConnection(addressOf(server), { timeoutMs: 0 });
   return openJobs(async (outcomes) => {
-    const clients = Array.from({ length: SIDEKIQ_THREADS }, connect);
+    const clients = Array.from({ length: isIdle ? 1 : SIDEKIQ_THREADS }, connect);
     const workers = Array.from({ length: SIDEKIQ_THREADS }, connect);
     const all = [...clients, ...workers];
     await Promise.all(all.map((connection) => call(connection, 'HELLO', '3')));
-    for (const connection of workers) work(connection, outcomes).catch(outcomes.fail);
+    let onDone = (): void => {};
+    const done = (job: number): void => {
+      outcomes.done(job);
+      onDone();
+    };
+    const pushAndWait = (connection: RespConnection, job: number) =>
+      Promise.all([new Promise<void>((resolve) => (onDone = resolve)), push(connection, job)]);
+    const add = isIdle ? pushAndWait : push;
+    for (const connection of workers) work(connection, done).catch(outcomes.fail);
     return {
-      producers: clients.map((connection) => (job) => push(connection, job)),
+      producers: clients.map((connection) => (job) => add(connection, job)),
       countJobs: async () => Number(await callAt(server, 'LLEN', LIST)),
       async close() {
         for (const connection of all) connection.close();

@@ -5,7 +5,7 @@ import { NUMBER, NUMBERS, runNative, sendBurst } from '../driver/loads.ts';
 import { BULLMQ_JOBS_AT_ONCE, openBullMq } from './bullmq.ts';
 import { LOCK_TOKEN, UNLOCK, UNLOCK_SHA } from './lock-script.ts';
 import { MIXED_CONNECTIONS, openMixed } from './mixed.ts';
-import { openSidekiq, SIDEKIQ_THREADS } from './sidekiq.ts';
+import { openIdleSidekiq, openSidekiq, SIDEKIQ_THREADS } from './sidekiq.ts';
 
 /** `three` is the leader with a read lease. The last two have no leases. */
 export const SETUPS = ['one', 'three', 'no-lease', 'follower'] as const;
@@ -271,6 +271,7 @@ const QUEUE = { pipeline: 1, setups: SETUPS, hasTls: false, targets: {} };
 const QUEUES: readonly ValkeyLoad[] = [
   { ...QUEUE, name: 'bullmq', connections: BULLMQ_JOBS_AT_ONCE, open: openBullMq },
   { ...QUEUE, name: 'sidekiq', connections: SIDEKIQ_THREADS, open: openSidekiq },
+  { ...QUEUE, name: 'idle-workers', connections: 1, open: openIdleSidekiq },
 ];
 
 const SETS = Object.entries({ reads: READS, writes: WRITES, queues: QUEUES });

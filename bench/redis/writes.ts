@@ -8,6 +8,8 @@
  * - `takeover`: each run has the first requests of a new leader, which was a follower under the same
  *   load. Valkey keeps its primary, because it compiles nothing.
  *
+ * The peer `postgres` runs only BullMQ: alone against one node, and otherwise with a synchronous replica.
+ *
  * No two rows share servers, so a row gives the same figures alone as among others.
  */
 import { CannotRun, defineBenchmark } from '../driver/benchmark.ts';
@@ -16,6 +18,7 @@ import type { Contestant } from '../driver/contestant.ts';
 import * as flag from '../driver/flags.ts';
 import { benchmarkOf } from '../driver/loads.ts';
 import { NATIVE, nodes, transferLeadership } from '../driver/nodes.ts';
+import { postgres } from '../driver/postgres.ts';
 import { installed, redis } from '../driver/redis.ts';
 import { type Load, measure, measureRows, type Row } from '../driver/rows.ts';
 import { counted, secondsFlag, timed } from './runs.ts';
@@ -44,7 +47,8 @@ const PLANS: Readonly<Record<string, Plan>> = {
   'set-50x16': { warmUp: 500_000, first: 200_000 },
   'limiter-50x1': { warmUp: 100_000, first: 40_000 },
   bullmq: { warmUp: 50_000, first: 5000, targets: { one: 0.7, three: 0.55 } },
-  sidekiq: { warmUp: 40_000, first: 5000 },
+  sidekiq: { warmUp: 40_000, first: 5000, targets: { one: 0.65, three: 0.46 } },
+  'idle-workers': { warmUp: 20_000, first: 2000, targets: { one: 0.8, three: 0.55 } },
 };
 const LOADS = Object.keys(PLANS);
 
@@ -53,7 +57,7 @@ const JUDGED_ROUNDS = 5;
 
 const FLAGS = {
   only: flag.names(
-    [...LOADS, ...SETUPS, ...STATES, ...PEERS, 'no-valkey'],
+    [...LOADS, ...SETUPS, ...STATES, ...PEERS, 'postgres', 'no-valkey'],
     [],
     'loads (without one: set-1x1, bullmq), setups (one, three), states (warm) and peers (always), of',
   ),
@@ -74,6 +78,9 @@ const TITLES = {
   cpuUs: 'CPU µs, leader',
   allCpuUs: 'CPU µs, all nodes',
   machineCpuUs: 'CPU µs, machine',
+  entries: 'entries',
+  syncs: 'syncs',
+  reads: 'reads',
 };
 
 /** The names of one kind that `--only` has, or else the defaults of that kind. */
@@ -101,7 +108,7 @@ function loadOf(flags: Flags, name: string, state: State): Load {
 }
 
 /** Other trees are also compared with Valkey, which needs no further run. */
-function pairsOf(flags: Flags, setup: Setup, target?: number): Pair<Contestant>[] {
+function pairsOf(flags: Flags, load: string, setup: Setup, target?: number): Pair<Contestant>[] {
   const warmUpSeconds = flags.idle;
   const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower', warmUpSeconds };
   const ours = nodes('this', { ...own, flags: [...NATIVE, ...flags.serveFlags] });
@@ -113,7 +120,9 @@ function pairsOf(flags: Flags, setup: Setup, target?: number): Pair<Contestant>[
     const limits = appendfsync === 'always' && target ? { rate: { min: target } } : {};
     return [[ours, valkey, limits], ...trees.map((tree) => [tree, valkey] as const)];
   });
-  const pairs = [...withValkey, ...trees.map((tree) => [ours, tree] as const)];
+  const hasPostgres = load === 'bullmq' && flags.only.includes('postgres');
+  const others = hasPostgres ? [postgres({ hasReplica: own.size > 1 }), ...trees] : trees;
+  const pairs = [...withValkey, ...others.map((other) => [ours, other] as const)];
   if (pairs.length > 0) return pairs;
   throw new CannotRun('--only no-valkey leaves nothing to compare with. Add --against FOLDER.');
 }
@@ -127,7 +136,7 @@ function rowsOf(flags: Flags, state: State): Row[] {
       chosen(flags, LOADS, ['set-1x1', 'bullmq']).map((name) => ({
         name: `${name}, ${setup}, ${state}`,
         load: loadOf(flags, name, state),
-        pairs: pairsOf(flags, setup, isJudged ? PLANS[name]!.targets?.[setup] : undefined),
+        pairs: pairsOf(flags, name, setup, isJudged ? PLANS[name]!.targets?.[setup] : undefined),
         isCold: state !== 'warm',
       })),
     );

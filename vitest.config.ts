@@ -34,7 +34,7 @@ const LONG = [
   'sim/scenarios/*/{freed-state,state-divergence,store-replacement,unloaded-entries}.test.ts',
   'sim/scenarios/*/{all-faults,disk-damage,published-bugs,redis-failover,unsafe-power-loss}.test.ts',
   'sim/scenarios/*/{follower-overload,heavy-clients,large-replies,long-commands}.test.ts',
-  'sim/scenarios/*/{blocking,direct-reads,directory,eviction,feeds,follow,groups}.test.ts',
+  'sim/scenarios/*/{blocking,direct-reads,directory,eviction,feeds,follow,groups,idle-workers}.test.ts',
   'sim/scenarios/*/{etcd-clients,etcd-snapshots,etcd-watch,pubsub,waiting-requests,watch}.test.ts',
 ];
 

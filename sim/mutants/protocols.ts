@@ -51,8 +51,8 @@ export const PROTOCOL_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/waiters/requests.ts',
-        find: 'write.applied?.();',
-        replace: 'else write.applied?.();',
+        find: 'write.handlers.applied?.();',
+        replace: 'else write.handlers.applied?.();',
       },
     ],
   },

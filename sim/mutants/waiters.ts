@@ -17,6 +17,48 @@ export const WAITER_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'BL3',
+    tier: 2,
+    violates: [],
+    also: ['delivery'],
+    note: "the newest waiter's pop is sent behind a push, and not the oldest's",
+    edits: [
+      {
+        file: 'src/node/waiters/pushes.ts',
+        find: 'of queue.waiters)',
+        replace: 'of [...queue.waiters].reverse())',
+      },
+    ],
+  },
+  {
+    id: 'BL4',
+    tier: 'directed',
+    violates: [],
+    also: ['delivery'],
+    note: 'the error of a pop that was sent behind a failed push ends the wait',
+    edits: [
+      {
+        file: 'src/node/waiters/attempts.ts',
+        find: 'isEarly && hasFailed(outcome)',
+        replace: 'false',
+      },
+    ],
+  },
+  {
+    id: 'BL5',
+    tier: 'directed',
+    violates: [],
+    also: ['delivery'],
+    note: 'a worker that waits again trusts a stale replica',
+    edits: [
+      {
+        file: 'src/node/waiters/assumptions.ts',
+        find: 'if (hasLed || hasCaughtUp)',
+        replace: 'if (hasLed || isQuiet)',
+      },
+    ],
+  },
+  {
     id: 'HELD1',
     tier: 2,
     violates: [],

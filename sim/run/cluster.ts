@@ -34,6 +34,7 @@ import {
 import { checkSnapshots } from '../check/invariants/snapshot-durability.ts';
 import { checkWhole } from '../check/invariants/state-hash.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
+import { WaiterOrder } from '../check/invariants/waiter-order.ts';
 import { checkWaitersServed } from '../check/invariants/waiters.ts';
 import { OnlineCheck } from '../check/online/check.ts';
 import {
@@ -93,6 +94,7 @@ export class Cluster {
   readonly #online: OnlineCheck;
   readonly #promotions = new PromotionCheck();
   readonly #leases = new LeaseCheck();
+  readonly #waiterOrder = new WaiterOrder();
   readonly #directReads: DirectReadCheck;
   readonly #storms = new StormCheck();
   readonly #logTime = new LogTimeCheck();
@@ -359,6 +361,7 @@ export class Cluster {
     }
     this.#leases.afterTurn(state);
     this.#directReads.afterTurn(state);
+    this.#waiterOrder.afterTurn(state, this.probes);
     this.#checkDrops(state, steppedMachines);
 
     for (const group of state.groups) if (steppedMachines.has(group.raft)) raft.check(group.raft);

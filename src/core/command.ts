@@ -16,6 +16,7 @@
  *
  * `readCommand` validates its input and returns false if it is malformed.
  */
+import type { BytePool } from '../base/byte-pool.ts';
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../base/bytes.ts';
 
 export const COMMAND_FLAG = {
@@ -179,7 +180,7 @@ export function readCommand(
   return align8(fixed + view.keyBytes + view.valueBytes) === size;
 }
 
-/** A command as fresh bytes: for tests, the simulator and rare commands; not for the hot path. */
+/** A command as fresh bytes. Without a `pool` for them, it is too slow for the hot path. */
 export function encodeCommand(command: {
   readonly operation: number;
   readonly flags?: number;
@@ -189,6 +190,7 @@ export function encodeCommand(command: {
   readonly lowestUnacknowledged?: number;
   readonly key?: Uint8Array;
   readonly value?: Uint8Array;
+  readonly pool?: BytePool;
 }): Uint8Array {
   const key = command.key ?? NO_BYTES;
   const value = command.value ?? NO_BYTES;
@@ -201,7 +203,8 @@ export function encodeCommand(command: {
   view.lowestUnacknowledged = command.lowestUnacknowledged ?? 0;
   view.keyBytes = key.length;
   view.valueBytes = value.length;
-  const bytes = new Uint8Array(commandSize(view.flags, key.length, value.length));
+  const size = commandSize(view.flags, key.length, value.length);
+  const bytes = command.pool?.blank(size) ?? new Uint8Array(size);
   writeCommandHead(bytes, 0, view);
   bytes.set(key, view.keyAt);
   bytes.set(value, view.valueAt);

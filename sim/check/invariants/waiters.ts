@@ -26,6 +26,7 @@ export function checkWaitersServed({ waiters, config, now, phase, pausedJob }: N
     if (isPlanned(waiter) || waiter.isAttempting || waiter.reads > 0) continue;
     const who = `node ${config.id} leaves a ${waiter.wait.command.name}`;
     if (!waiter.isBlocked || waiter.wanted !== null) violate('liveness', `${who} untried`);
+    if (!waiter.isProbed) violate('liveness', `${who} with an unconfirmed assumption`);
     if (now > waiter.timeoutAt) violate('liveness', `${who} beyond its timeout`);
     const settled = waiter.queues.filter(
       (queue) =>

@@ -107,6 +107,14 @@ const CLUSTER = {
   'rows-aggregated': "A client's aggregation returned groups.",
   'collection-written': 'A client added to a hash, a list, a set, a sorted set or a stream.',
   'element-awaited': 'A blocking command got an element.',
+  'pop-behind-push': "A waiter's pop was sent right behind a push.",
+  'pop-behind-push-at-follower': "A follower sent a waiter's pop right behind a push.",
+  'pop-behind-push-in-groups':
+    "A node with several groups sent a waiter's pop right behind a push.",
+  'pop-behind-push-of-several':
+    'A pop was sent right behind a push while its key had more waiters.',
+  'wait-assumed': 'A worker that waited again blocked without a probe.',
+  'assumption-probed': 'A waiter that had blocked without a probe sent one after all.',
   'held-element-taken': 'A consumer got an element from a key whose pops are redelivered.',
   'etcd-written': "A write of etcd's API was acknowledged.",
   'etcd-progress': "Watchers of etcd's API were told their progress on request.",

@@ -30,8 +30,11 @@ function checkWaiter(waiters: Waiters, waiter: Waiter, now: number): void {
   const isQueued = queues.length > 0 && queues.every((queue) => queue.waiters.has(waiter));
   assert(isQueued !== waiters.arrived.has(waiter), 'liveness', 'a waiter is not in its queues');
   assert(wanted === null || queues.includes(wanted), 'delivery', 'a waiter wants a foreign key');
-  const isTimed = timeoutAt <= now || waiters.nextTimeoutAt <= timeoutAt;
+  const isTimed = !waiter.isBlocked || timeoutAt <= now || waiters.nextTimeoutAt <= timeoutAt;
   assert(isTimed, 'liveness', 'no timer for the timeout of a waiter');
+  const mayAssume = waiter.isBlocked && !waiter.isProbed;
+  assert(waiter.assumption === null || mayAssume, 'internal', 'a needless assumption was kept');
+  assert(!waiter.isEarly || wanted !== null, 'delivery', 'an early waiter wants no key');
   if (!waiter.isAttempting) return;
   assert(wanted !== null, 'delivery', 'a waiter gave up its share during its attempt');
   assert(waiters.requests.hasUnansweredWrites, 'liveness', 'an attempt without a write');

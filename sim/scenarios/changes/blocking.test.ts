@@ -236,7 +236,8 @@ test.each([
 test('a deposed leader finds out that its attempt has not run, and tries again', () => {
   const { scenario, leader, one, connect, block, awaitAttempt } = start();
   const client = block(leader, 'BLPOP q 0');
-  connect(leader).send(['RPUSH q a']);
+  // The pop would share the entry of a push to its own key.
+  connect(leader).send(['RPUSH p a', 'RENAME p q']);
   awaitAttempt(leader);
   scenario.isolate(leader);
   scenario.awaitNewLeader(leader);

@@ -325,6 +325,11 @@ const DEFAULT_TRAITS = {
    * `timed-value` that follows the key and a time, or the `fields` from word 2 on.
    */
   replaces: null as 'values' | 'timed-value' | 'fields' | null,
+  /**
+   * For a command that adds elements to the list or sorted set in word 1: the words of each. A node
+   * sends the pops of that key's waiters right behind it (ADR 0033).
+   */
+  pushedWords: 0,
   /** With BLOCKS: the end of a list that it pops from, unless a word names it. */
   side: null as 'LEFT' | 'RIGHT' | null,
   /** Only for a pop that has succeeded: where its elements go back to (ADR 0033). Replicated. */

@@ -29,13 +29,17 @@ import {
   requestFlags,
 } from '../../core/forward/codec.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { isRead, type Member } from '../../core/types.ts';
+import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { addToBatch } from '../proposals/propose.ts';
 import type { ServedBatch, ServedStream } from '../requests/served-streams.ts';
 import { tellIfBusy } from './busy-notices.ts';
 import { holdsPatientRequests } from './patience.ts';
 import type { ForwardingView } from './view.ts';
+
+/** The leader's waiters look for pushes in batches of at most this size. A busy follower's are not worth reading. */
+const SEARCHED_BYTES_MAX = 16 * 1024;
+const SEARCHED_ROWS_MAX = 8;
 
 /** Sends the replies that were completed in this turn. */
 export function sendServedReplies(node: ForwardingView): void {
@@ -124,6 +128,8 @@ function execute(
   const requester = node.served.open(stream, sequence, count, { isTracked, floor });
   stream.requestBytes += range.end - range.at;
   const command = newCommandView();
+  const isSmall = count <= SEARCHED_ROWS_MAX && range.end - range.at <= SEARCHED_BYTES_MAX;
+  const pushes = isSmall ? node.summary.pushes : null;
   let at = range.at;
   for (let slot = 0; slot < request.count; slot++) {
     if (!readCommand(source, at, range.end, command)) {
@@ -132,7 +138,10 @@ function execute(
     }
     const { size, operation } = command;
     if (isRead(operation)) node.served.markRead(requester.id, slot);
-    addToBatch(node, stream.group, { requester, slot, operation, source, at, bytes: size });
+    const routed = { requester, slot, operation, source, at, bytes: size };
+    if (pushes !== null && operation === OPERATION.COMMANDS)
+      node.summary.visitRequest(routed, pushes);
+    addToBatch(node, stream.group, routed);
     at += size;
   }
 }

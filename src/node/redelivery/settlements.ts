@@ -3,7 +3,8 @@
  *
  * 1. One request is in flight at a time. Whatever it has not certainly done is sent again, however long
  *    the group is away. That is safe, because all its commands may run twice.
- * 2. A confirmation waits a moment, because the connection's next pop will probably carry it.
+ * 2. A confirmation waits a moment, because the connection's next pop will probably carry it. In the
+ *    second half of that time, it joins the entry of any other pop.
  * 3. A return follows its pop on the same route. So it also undoes a pop whose outcome is unknown.
  * 4. A copy goes back in two steps, so that each may run twice: the store holds it again, and then returns it.
  */
@@ -30,7 +31,7 @@ import type { Route } from '../route.ts';
 import type { Pop } from './state.ts';
 import type { RedeliveryView } from './view.ts';
 
-const CONFIRM_DELAY_MS = 50;
+export const CONFIRM_DELAY_MS = 50;
 /** Further returns are left to the leader. Clients can cause any number while the group refuses pops. */
 const RETURNS_MAX = 262_144;
 
@@ -126,6 +127,12 @@ export class Settlements implements Requester {
     if (this.#sent !== null) return;
     this.sendAt = Math.max(this.#wantedAt, this.#pausedUntil);
     redelivery.dueAt = Math.min(redelivery.dueAt, this.sendAt);
+  }
+
+  /** Call it when a pop goes to the group in this turn (rule 2). */
+  joinPop(): void {
+    const { now } = this.#node;
+    if (this.#wantedAt - now <= CONFIRM_DELAY_MS / 2) this.sendBy(now);
   }
 
   /** Call it at `sendAt`. */

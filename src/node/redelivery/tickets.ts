@@ -56,6 +56,7 @@ export function beginPop(
   const pop = new Pop(++redelivery.lastNumber, route, node.now);
   pop.slot = slot;
   pop.carried = receiptsOf(node, connection).unconfirmedIn(route);
+  redelivery.settlements.get(route)?.joinPop();
   return pop;
 }
 

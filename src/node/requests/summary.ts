@@ -117,6 +117,9 @@ export class Summary {
   /** The work that a request is charged for each byte whose growth is only guessed (guesses.ts). */
   guessWork = 0;
 
+  /** While the node has waiters: `accept` shows it each command that adds elements (waiters/pushes.ts). */
+  pushes: RequestVisitor | null = null;
+
   readonly #head = newCommandView();
   readonly #list = new ListReader(storeCommand);
   readonly #estimator = new Estimator();
@@ -161,6 +164,7 @@ export class Summary {
         this.#noteCommand(call.lone, call.args);
       }
       this.cost = this.#estimator.wordsWork(node, call.lone, call.args, call.database);
+      if (call.lone.pushedWords > 0) this.pushes?.words(call.lone, call.args, call.database);
     }
     if (ring !== null && this.#isOrdinary(node)) requests.group[row] = this.owner;
     const isOneOfList = operation === OPERATION.READ_COMMANDS && this.commands === 1;
@@ -344,6 +348,7 @@ export class Summary {
       this.#visitor?.words(command, list.args, list.database);
       if (node !== null) {
         this.cost += this.#estimator.wordsWork(node, command, list.args, list.database);
+        if (command.pushedWords > 0) this.pushes?.words(command, list.args, list.database);
       }
     }
   }

@@ -1,5 +1,6 @@
 /** Takes a blocking command out of the turn's requests, and puts it into the queues of its keys. */
 
+import { equalRanges } from '../../base/copy.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { TYPE } from '../../core/commands/collection.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
@@ -7,11 +8,14 @@ import type { Wait } from '../../core/protocol/resp/waits.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
+import type { Queue } from './queues.ts';
 import type { ArrivalView, WaitersView } from './view.ts';
 import { bytesOf, Waiter } from './waiter.ts';
 
 /** A waiter's keys are handled in one slice. */
 const KEYS_MAX = 10_000;
+/** A connection keeps its last wait for the next one, unless the command is longer than this. */
+const KEPT_BYTES_MAX = 512;
 
 /** `flags` are those of a row. The wait belongs to the only one with BLOCKS. */
 export function takeWait({ protocol: { resp } }: Connection, flags: number): Wait | null {
@@ -36,9 +40,16 @@ export function addWaiter(
   }
   const view = newCommandView();
   readCommand(source, at, at + bytes, view);
-  const payload = source.slice(view.valueAt, view.valueAt + view.valueBytes);
+  const { valueAt, valueBytes } = view;
+  const resp = connection.protocol.resp!;
+  // The same words make another payload after SELECT or HELLO.
+  const kept = resp.lastWait?.payload;
+  const isSame = kept?.length === valueBytes && equalRanges(kept, 0, source, valueAt, valueBytes);
+  const payload = isSame ? kept : source.slice(valueAt, valueAt + valueBytes);
   const waiter = new Waiter({ connection, slot, wait, payload }, waiters.due);
-  connection.protocol.resp!.waiting = waiter;
+  waiter.mayAssume = connection.isWorker;
+  resp.waiting = waiter;
+  if (!isSame) resp.lastWait = bytes <= KEPT_BYTES_MAX ? { wait, payload } : null;
   if (!connection.isWorker && wait.type !== TYPE.STREAM)
     node.connections.workers.add(connection, wait.command.name === 'brpop');
   node.usesWaiters = true;
@@ -53,14 +64,18 @@ export const mayStart = ({ connection, slot }: Waiter): boolean => connection.sl
 export function start(node: WaitersView, waiter: Waiter): void {
   const { waiters, now, ring } = node;
   const { args, from, to, type, timeoutMs } = waiter.wait;
-  const keys = Array.from({ length: to - from }, (_, n) => args.view(from + n));
-  const routes = keys.map((key) => node.routes[ring!.ownerOf(key, 0, key.length)]!);
+  const queues: Queue[] = [];
+  for (let word = from; word < to; word++) {
+    const key = args.span(word);
+    const route = node.routes[ring!.ownerOf(key.source, key.at, key.at + key.bytes)]!;
+    queues.push(waiters.queues.join(waiter, route, key));
+    waiter.spansGroups ||= route !== queues[0]!.route;
+  }
   waiters.arrived.delete(waiter);
   node.connections.intake.release(waiter.connection);
-  waiter.queues = keys.map((key, n) => waiters.queues.join(waiter, routes[n]!, key));
-  waiter.spansGroups = routes.some((route) => route !== routes[0]);
+  waiter.queues = queues;
   waiter.startedAt = now;
-  if (timeoutMs > 0) waiters.setTimeout(waiter, now + timeoutMs);
+  if (timeoutMs > 0) waiter.timeoutAt = now + timeoutMs;
   if (type === TYPE.STREAM) waiter.wanted = waiter.queues[0]!;
   else for (const queue of waiter.queues) waiters.queues.mark(queue);
   waiter.review();

@@ -23,6 +23,7 @@ import type { Waiter } from './waiter.ts';
 import {
   countWords,
   fieldOf,
+  hasFailed,
   idOf,
   isNothing,
   payloadOf,
@@ -36,9 +37,16 @@ import {
 const ROOM_POLL_MS = 250;
 
 export function block({ waiters }: WaitersView, waiter: Waiter): void {
-  if (!waiter.isBlocked) waiters.blocked++;
+  if (!waiter.isBlocked) waiters.addBlocked(waiter);
   waiter.isBlocked = true;
   waiter.isProbed = true;
+  waiter.assumption = null;
+}
+
+/** A waiter whose assumption has not been confirmed counts as new again. */
+export function unblock({ waiters }: WaitersView, waiter: Waiter): void {
+  if (waiter.isBlocked) waiters.blocked--;
+  waiter.isBlocked = false;
 }
 
 /** A blocked waiter outlasts any outage. A new one has the patience of an ordinary request. */
@@ -87,6 +95,7 @@ function takeCounts(node: WaitersView, waiter: Waiter, counts: ReadonlyMap<Queue
   const first = waiter.queues.find((queue) => counts.get(queue) !== 0);
   waiter.isProbed = true;
   waiter.review();
+  if (first !== undefined) unblock(node, waiter);
   if (first === undefined) block(node, waiter);
   else if (Number.isNaN(counts.get(first))) waiter.wanted = first;
   else {
@@ -118,10 +127,13 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
   requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
     pop,
     answered: (outcome) => {
+      const { isEarly } = waiter;
       waiter.isAttempting = false;
+      waiter.isEarly = false;
       const isHeld =
         pop !== null && endAttempt(node, pop, outcome, hasClient(node, waiter) ? connection : null);
-      if (!isStream && isQuotaFull(node, outcome)) awaitRoom(node, waiter);
+      if (isEarly && hasFailed(outcome)) giveUpShare(node, waiter);
+      else if (!isStream && isQuotaFull(node, outcome)) awaitRoom(node, waiter);
       else if (typeof outcome === 'string') retry(node, waiter, outcome);
       else if (!hasClient(node, waiter)) {
         if (kind === 'pop' && !isHeld) returns.add(waiter, queue.route, outcome);
@@ -138,6 +150,14 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
       if (emptied.length > 0) markKeys(node, waiter);
     },
   });
+}
+
+/** The waiter tries again if the replica shows an element, and only then gets an error. */
+function giveUpShare(node: WaitersView, waiter: Waiter): void {
+  waiter.wanted = null;
+  waiter.isProbed &&= waiter.isBlocked;
+  waiter.review();
+  markKeys(node, waiter);
 }
 
 function isQuotaFull(node: WaitersView, outcome: Result | ErrorCode): boolean {

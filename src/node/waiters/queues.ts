@@ -1,6 +1,7 @@
 /** The waiters of each key in arrival order, and which keys have changed. */
+import { equalRanges } from '../../base/copy.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { TYPE } from '../../core/commands/collection.ts';
+import { type Span, spanOf, TYPE } from '../../core/commands/collection.ts';
 import { CHANGE, type ChangeLane } from '../../core/engine/change-lane.ts';
 import { GROUPS_MAX } from '../../core/settings.ts';
 import type { Route } from '../route.ts';
@@ -32,10 +33,10 @@ export interface Queue {
 const nameOf = (database: number, key: Uint8Array): string =>
   String.fromCharCode(database) + latin1(key);
 
-function bucketOf(key: Uint8Array): number {
-  let hash = key.length;
-  for (let at = Math.max(0, hash - HASHED_BYTES_MAX); at < key.length; at++) {
-    hash = (hash * 31 + key[at]!) & (BUCKETS - 1);
+function bucketOf({ source, at, bytes }: Span): number {
+  let hash = bytes;
+  for (let n = Math.max(0, bytes - HASHED_BYTES_MAX); n < bytes; n++) {
+    hash = (hash * 31 + source[at + n]!) & (BUCKETS - 1);
   }
   return hash;
 }
@@ -48,6 +49,8 @@ export class Queues {
   /** Counts the queues by a cheap hash, so that a change of another key rarely costs a lookup. */
   readonly #buckets = new Uint32Array(BUCKETS);
   readonly #countOf = new Uint32Array(GROUPS_MAX);
+  /** The queue that was found last. A busy queue is found without building its name. */
+  #last: Queue | null = null;
 
   countIn(group: number): number {
     return this.#countOf[group]!;
@@ -57,9 +60,18 @@ export class Queues {
     return this.byName.size;
   }
 
-  join(waiter: Waiter, route: Route, key: Uint8Array): Queue {
-    const name = nameOf(waiter.database, key);
-    const queue = this.byName.get(name) ?? this.#add(name, route, key.slice());
+  find(database: number, key: Span): Queue | null {
+    const { source, at, bytes } = key;
+    const last = this.#last;
+    const isLike = last !== null && last.database === database && last.key.length === bytes;
+    if (isLike && equalRanges(last.key, 0, source, at, bytes)) return last;
+    if (this.#buckets[bucketOf(key)] === 0) return null;
+    this.#last = this.byName.get(nameOf(database, source.subarray(at, at + bytes))) ?? null;
+    return this.#last;
+  }
+
+  join(waiter: Waiter, route: Route, key: Span): Queue {
+    const queue = this.find(waiter.database, key) ?? this.#add(waiter.database, route, key);
     if (queue.waiters.has(waiter)) return queue;
     queue.waiters.add(waiter);
     if (waiter.wait.type === TYPE.STREAM) queue.readers++;
@@ -101,15 +113,15 @@ export class Queues {
 
   readonly takeChange = (kind: number, database: number, key: Uint8Array): void => {
     if (kind === CHANGE.FLUSH) this.markAll();
-    if (this.#buckets[bucketOf(key)] === 0) return;
-    const queue = this.byName.get(nameOf(database, key));
-    if (queue !== undefined) this.mark(queue);
+    const queue = this.find(database, spanOf(key));
+    if (queue !== null) this.mark(queue);
   };
 
-  #add(name: string, route: Route, key: Uint8Array): Queue {
+  #add(database: number, route: Route, span: Span): Queue {
+    const key = span.source.slice(span.at, span.at + span.bytes);
     const queue: Queue = {
       route,
-      database: name.charCodeAt(0),
+      database,
       key,
       waiters: new Set(),
       readers: 0,
@@ -118,8 +130,8 @@ export class Queues {
       reportedType: TYPE.LIST,
       look: 'none',
     };
-    this.byName.set(name, queue);
-    this.#buckets[bucketOf(key)]!++;
+    this.byName.set(nameOf(database, key), queue);
+    this.#buckets[bucketOf(span)]!++;
     this.#countOf[route.id]!++;
     return queue;
   }
@@ -127,7 +139,8 @@ export class Queues {
   #dropIfUnused(queue: Queue): void {
     if (queue.waiters.size + queue.unapplied.size > 0) return;
     this.byName.delete(nameOf(queue.database, queue.key));
-    this.#buckets[bucketOf(queue.key)]!--;
+    if (this.#last === queue) this.#last = null;
+    this.#buckets[bucketOf(spanOf(queue.key))]!--;
     this.#countOf[queue.route.id]!--;
     this.changed.delete(queue);
   }

@@ -11,6 +11,7 @@
  *    several groups, a write is lost only if the next leader cannot tell (forwarding/patience.ts).
  */
 
+import { BytePool } from '../../base/byte-pool.ts';
 import { putU32, putU64 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
@@ -46,7 +47,8 @@ export interface WriteHandlers {
   readonly applied?: () => void;
 }
 
-interface Write extends WriteHandlers {
+interface Write {
+  readonly handlers: WriteHandlers;
   readonly number: number;
   readonly route: Route;
   /** The first number that was used after it was lost. */
@@ -72,6 +74,7 @@ export function maySend(node: WaitersView, route: Route): boolean {
   return isReported && route.routing.parked.length === 0 && hasLeader(node, route);
 }
 
+const COMMAND_POOL_BYTES = 16 * 1024;
 const NOTHING = encodeCommandList([{ words: ['EXISTS', ''] }]);
 
 export class Requests implements Requester {
@@ -81,12 +84,24 @@ export class Requests implements Requester {
   readonly origin = null;
   readonly retries = 'with several groups';
   #next = 0;
+  /** By group: the number of the newest write that has been applied. */
+  readonly #applied: number[] = [];
+  readonly #commands = new BytePool(COMMAND_POOL_BYTES);
   #now = 0;
   readonly #reads = new Map<number, Answered>();
   readonly #writes = new Map<number, Write>();
   /** Answered by the leader and not yet applied here, oldest first. */
   readonly #unapplied = new Set<Write>();
   readonly #lost = new Map<Route, Lost>();
+
+  /** The number that the next request will get. */
+  get next(): number {
+    return this.#next;
+  }
+
+  lastApplied({ id }: Route): number {
+    return this.#applied[id] ?? -1;
+  }
 
   get hasWrites(): boolean {
     return this.#writes.size > 0;
@@ -114,8 +129,8 @@ export class Requests implements Requester {
 
   write(node: WaitersView, route: Route, value: Uint8Array, handlers: WriteHandlers): void {
     const number = this.#next;
-    const open = { fence: Number.POSITIVE_INFINITY, isHidden: false, answeredAt: null };
-    this.#writes.set(number, { ...handlers, number, route, ...open });
+    const fence = Number.POSITIVE_INFINITY;
+    this.#writes.set(number, { handlers, number, route, fence, isHidden: false, answeredAt: null });
     this.#sendLabelled(node, route, value, handlers.pop ?? null);
   }
 
@@ -125,14 +140,13 @@ export class Requests implements Requester {
     putU32(key, 0, node.config.id);
     putU32(key, 4, node.nonce);
     putU64(key, key.length - 8, this.#next);
-    this.#send(node, route, { operation: OPERATION.COMMANDS, key, value });
+    this.#send(node, route, { operation: OPERATION.COMMANDS, key, value, pool: this.#commands });
   }
 
   #send(node: WaitersView, route: Route, command: Parameters<typeof encodeCommand>[0]): void {
     const source = encodeCommand(command);
-    const bytes = { source, at: 0, bytes: source.length };
-    const { operation } = command;
-    execute(node, route, { requester: this, slot: this.#next++, operation, ...bytes });
+    const [slot, { operation }] = [this.#next++, command];
+    execute(node, route, { requester: this, slot, operation, source, at: 0, bytes: source.length });
   }
 
   /** Sends the empty writes that are due, and stops waiting for a replica that lags. */
@@ -176,6 +190,7 @@ export class Requests implements Requester {
   /** Takes the result of an applied write. `result` is null if it was too large to keep. */
   #noteResult(route: Route, number: number, result: Result | null): void {
     const write = this.#writes.get(number);
+    this.#applied[route.id] = number;
     if (write?.answeredAt === null && result === null) write.isHidden = true;
     else if (write !== undefined) this.#end(write, result ?? undefined);
     this.#endLost(route, number);
@@ -202,8 +217,8 @@ export class Requests implements Requester {
     this.#unapplied.delete(write);
     const lost = this.#lost.get(write.route)?.writes;
     if (lost?.delete(write) === true && lost.size === 0) this.#lost.delete(write.route);
-    if (write.answeredAt === null) write.answered(outcome!);
-    write.applied?.();
+    if (write.answeredAt === null) write.handlers.answered(outcome!);
+    write.handlers.applied?.();
   }
 
   /** Answers a read. Returns false if no read has this number. */
@@ -240,7 +255,7 @@ export class Requests implements Requester {
     }
     write.answeredAt = this.#now;
     this.#unapplied.add(write);
-    write.answered({ lane, row });
+    write.handlers.answered({ lane, row });
   }
 
   refuse(number: number, code: ErrorCode): void {

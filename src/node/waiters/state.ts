@@ -8,8 +8,9 @@
  *
  *   arrived → probed: the leader has counted its keys → blocked ⇄ attempting → answered
  *
- * A change is only a hint, and the attempt alone decides. So a needless attempt is harmless, but a
- * missed change leaves a client waiting beside an element.
+ * A worker that waits again skips the probe (assumptions.ts). A push or a change is only a hint,
+ * and the attempt alone decides. So a needless attempt is harmless, but a missed change leaves a
+ * client waiting beside an element.
  */
 
 import { Heap } from '../../base/heap.ts';
@@ -19,6 +20,7 @@ import type { Report } from '../feeds/report.ts';
 import type { ChangeReaders } from '../feeds/state.ts';
 import type { Route } from '../route.ts';
 import { ClaimTimers } from './claims.ts';
+import { Pushes } from './pushes.ts';
 import { type Queue, Queues } from './queues.ts';
 import { Requests } from './requests.ts';
 import { Returns } from './returns.ts';
@@ -40,6 +42,7 @@ export class Waiters implements ChangeReaders {
   readonly laterQueues = new Set<Queue>();
   laterAt = Number.POSITIVE_INFINITY;
   readonly queues = new Queues();
+  readonly pushes = new Pushes(this.queues);
   /** The stores fill it while there are queues. */
   readonly lane = new ChangeLane();
   readonly requests = new Requests();
@@ -73,9 +76,10 @@ export class Waiters implements ChangeReaders {
     this.queues.markAll();
   }
 
-  setTimeout(waiter: Waiter, at: number): void {
-    waiter.timeoutAt = at;
-    this.#timeouts.push(waiter);
+  /** Only a blocked waiter can time out, so the workers of a busy queue need no timer. */
+  addBlocked(waiter: Waiter): void {
+    this.blocked++;
+    if (waiter.timeoutAt < Number.POSITIVE_INFINITY) this.#timeouts.push(waiter);
   }
 
   /** Makes the waiters due whose time has come. */
@@ -94,7 +98,10 @@ export class Waiters implements ChangeReaders {
     waiter.isOver = true;
     const resp = waiter.connection.protocol.resp!;
     if (resp.waiting === waiter) resp.waiting = null;
-    for (const set of [this.all, this.arrived, this.due, this.laterWaiters]) set.delete(waiter);
+    this.all.delete(waiter);
+    this.arrived.delete(waiter);
+    this.due.delete(waiter);
+    this.laterWaiters.delete(waiter);
     this.bytes -= waiter.bytes;
     if (waiter.isBlocked) this.blocked--;
     this.queues.leave(waiter);
@@ -110,7 +117,7 @@ export class Waiters implements ChangeReaders {
     this.#endedBytes = 0;
     this.#timeouts.clear();
     for (const waiter of this.all) {
-      if (waiter.timeoutAt < Number.POSITIVE_INFINITY) this.#timeouts.push(waiter);
+      if (waiter.isBlocked && Number.isFinite(waiter.timeoutAt)) this.#timeouts.push(waiter);
     }
   }
 }

@@ -2,7 +2,7 @@
  * The part of a turn that serves blocking commands (ADR 0033).
  *
  *   arrival.ts → queues.ts ← the stores' changes
- *                   ↓ wake.ts
+ *                   ↓ wake.ts, or pushes.ts before the change is committed
  *              attempts.ts → requests.ts → replies.ts, or returns.ts if the client has gone
  *
  * Waiters are not replicated. Nothing ends a wait while its attempt may still take an element,
@@ -18,6 +18,7 @@ import { wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import { awaitsConfirmation } from '../redelivery/attempts.ts';
 import { mayStart, start } from './arrival.ts';
+import { reviewAssumption, tryAssumption } from './assumptions.ts';
 import { attempt, awaitLeader, block, probe, read } from './attempts.ts';
 import { later, pauseEnd } from './later.ts';
 import type { Queue } from './queues.ts';
@@ -47,6 +48,7 @@ const isLeaving = ({ stopping, roster }: WaitersView): boolean =>
 export function serveWaiters(node: WaitersView): void {
   const { waiters, config } = node;
   node.usesWaiters = !areWaitersIdle(waiters);
+  if (!node.usesWaiters) node.summary.pushes = null;
   if (!node.usesWaiters || node.phase !== 'serving') return;
   waiters.tick(node.now);
   if (isLeaving(node)) for (const waiter of waiters.all) if (!waiter.isAttempting) waiter.review();
@@ -54,6 +56,7 @@ export function serveWaiters(node: WaitersView): void {
   waiters.returns.step(node, new Budget(config.turnWorkMax));
   startArrived(node, new Budget(config.turnWorkMax));
   wakeChanged(node, new Budget(config.turnWorkMax));
+  waiters.pushes.wake(new Budget(config.turnWorkMax));
   const budget = new Budget(config.turnWorkMax);
   for (const waiter of waiters.due) {
     if (budget.isSpent) break;
@@ -62,6 +65,7 @@ export function serveWaiters(node: WaitersView): void {
     advance(node, waiter);
   }
   if (waiters.queues.size > 0) node.storeOut.changes = waiters.lane;
+  node.summary.pushes = waiters.pushes;
   for (const route of node.routes) {
     if (waiters.queues.countIn(route.id) > 0) wantReports(node, route, KIND.CHANGES);
   }
@@ -94,6 +98,7 @@ function advance(node: WaitersView, waiter: Waiter): void {
   else if (waiter.isAttempting) return;
   else if (waiter.connection.isClosing || isLeaving(node)) hangUp(node, waiter);
   else {
+    if (waiter.isBlocked && !waiter.isProbed) reviewAssumption(node, waiter);
     const reply = endOf(node, waiter);
     if (reply !== null) answer(node, waiter, reply);
     else if (waiter.queues.length > 0) proceed(node, waiter);
@@ -134,11 +139,12 @@ function proceed(node: WaitersView, waiter: Waiter): void {
       later(node, waiter);
     else if (wait.kind !== 'read') attempt(node, waiter, wanted);
     else if (waiter.reads === 0) read(node, waiter, wanted);
-  } else if (waiter.isBlocked || waiter.reads > 0) return;
+  } else if (waiter.assumption !== null || waiter.reads > 0) return;
   else if (!waiter.isProbed) {
-    if (queues.every(({ route }) => maySend(node, route))) probe(node, waiter);
-    else awaitLeader(node, waiter, queues);
-  } else if (queues.some((queue) => changed.has(queue))) later(node, waiter);
+    if (!queues.every(({ route }) => maySend(node, route))) awaitLeader(node, waiter, queues);
+    else if (!tryAssumption(node, waiter)) probe(node, waiter);
+  } else if (waiter.isBlocked) return;
+  else if (queues.some((queue) => changed.has(queue))) later(node, waiter);
   else {
     // There are elements, but older waiters take them all.
     block(node, waiter);

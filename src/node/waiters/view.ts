@@ -18,7 +18,7 @@ export interface WaitersFields {
 export type ArrivalView = Pick<WaitersFields, 'usesWaiters' | 'waiters'> & CommonView;
 
 export type WaitersView = WaitersFields &
-  Pick<RequestsFields, 'storeOut'> &
+  Pick<RequestsFields, 'storeOut' | 'summary'> &
   Pick<SpreadingFields, 'forwarded'> &
   Pick<RedeliveryFields, 'redelivery'> &
   BarrierView &

@@ -19,6 +19,17 @@ export interface Arrival {
   readonly payload: Uint8Array;
 }
 
+/** How things stood when a waiter blocked without a probe (assumptions.ts). */
+interface Assumption {
+  /** The term in which this node led the group and had applied all commits, or null. */
+  readonly term: number | null;
+  /** The last index of the group's log, and the number of the waiters' next request. */
+  readonly index: number;
+  readonly write: number;
+  /** When the probe is due. */
+  readonly until: number;
+}
+
 export class Waiter implements Waiting {
   readonly connection: Connection;
   readonly slot: number;
@@ -35,11 +46,17 @@ export class Waiter implements Waiting {
   timeoutAt = Number.POSITIVE_INFINITY;
   /** For XREAD: the id after which it waits, for each key. */
   after: readonly bigint[] = [];
-  /** The leader has said what its keys hold. */
+  /** The leader has said what its keys hold, or its assumption is confirmed. */
   isProbed = false;
   isBlocked = false;
+  /** Its connection has waited before, so it may block without a probe. */
+  mayAssume = false;
+  /** Only while it is blocked and not probed. */
+  assumption: Assumption | null = null;
   /** The one of `queues` that has something for it. Never null during an attempt. */
   wanted: Queue | null = null;
+  /** Only a push that is not yet committed has given it `wanted` (pushes.ts). */
+  isEarly = false;
   /** The number of its reads that have no answer yet. */
   reads = 0;
   /** A write of it may still take an element. */
@@ -66,6 +83,12 @@ export class Waiter implements Waiting {
 
   review(): void {
     if (!this.isOver) this.#due.add(this);
+  }
+
+  /** Like `review`, but it goes behind all waiters that are due already. */
+  reviewLast(): void {
+    this.#due.delete(this);
+    this.review();
   }
 
   unblock(withError: boolean): boolean {

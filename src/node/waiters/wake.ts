@@ -27,7 +27,11 @@ const LOOK_WORK = 16 * WORK.KEY;
 export function wake(node: WaitersView, queue: Queue, budget: Budget): void {
   const { route, waiters, readers } = queue;
   const replica = servingReplica(route) && reportingReplica(route);
-  if (waiters.size > readers) wakePoppers(queue, replica && peek(replica, queue), budget);
+  if (waiters.size > readers) {
+    const found = replica && peek(replica, queue);
+    wakePoppers(queue, found, budget);
+    if (found !== null) reviewIfWrongType(queue, found, budget);
+  }
   if (readers === 0 && replica !== null) return;
   budget.spent += LOOK_WORK + WORK.CELL * waiters.size;
   if (queue.look !== 'none') queue.look = 'again';
@@ -40,23 +44,32 @@ const mayLook = ({ rebuild, store }: Group): boolean =>
   rebuild === null && (store.settings?.featureLevel ?? 0) >= SERVED_LEVEL_MIN;
 
 /** Lets the waiter try this queue next. Of several keys, the first in the command wins. */
-function offer(waiter: Waiter, queue: Queue): void {
+export function offer(waiter: Waiter, queue: Queue): void {
   const { wanted, queues } = waiter;
   if (waiter.isAttempting) return;
-  if (wanted === null) waiter.review();
+  // The attempts are sent in the order of their offers.
+  if (wanted === null) waiter.reviewLast();
   if (wanted === null || queues.indexOf(queue) < queues.indexOf(wanted)) waiter.wanted = queue;
 }
 
 /** The elements that a key holds for pops. */
-interface Found {
+export interface Found {
   readonly type: number;
   readonly count: number;
 }
 
 function peek({ rebuild, store }: Group, { database, key, unapplied }: Queue): Found | null {
   const found = rebuild === null ? peekCollection(store, database, spanOf(key)) : null;
-  if (found?.type !== TYPE.LIST && found?.type !== TYPE.ZSET) return null;
-  return { type: found.type, count: found.count - (unapplied.get('') ?? 0) };
+  return found && { type: found.type, count: found.count - (unapplied.get('') ?? 0) };
+}
+
+/** The key may have had this type before a waiter blocked without a probe (assumptions.ts). */
+function reviewIfWrongType({ waiters }: Queue, { type }: Found, budget: Budget): void {
+  for (const waiter of waiters) {
+    if (waiter.wait.type === type) return;
+    budget.spent += WORK.CELL;
+    if (waiter.assumption !== null) waiter.review();
+  }
 }
 
 function wakePoppers(queue: Queue, found: Found | null, budget: Budget): void {

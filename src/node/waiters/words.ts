@@ -1,4 +1,5 @@
 /** The commands that waiters send, and what their replies mean. */
+import type { ErrorCode } from '../../base/errors.ts';
 import { TYPE } from '../../core/commands/collection.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
@@ -19,6 +20,14 @@ export function isNothing(result: Result): boolean {
   const { values, valueAt } = result.lane;
   const at = valueAt[result.row]! + RESULT_HEAD_BYTES;
   return isValue(result) && (values[at] === NULL || values[at + 1] === MINUS);
+}
+
+/** Whether a write has been refused, or has replied with an error. A pop has then taken nothing. */
+export function hasFailed(outcome: Result | ErrorCode): boolean {
+  if (typeof outcome === 'string') return outcome !== 'UNCERTAIN';
+  const { status, values, valueAt } = outcome.lane;
+  if (!isValue(outcome)) return status[outcome.row] !== STATUS.APPLIED_RESULT_DROPPED;
+  return values[valueAt[outcome.row]! + RESULT_HEAD_BYTES] === MINUS;
 }
 
 /** Empty: the whole request has failed. */

@@ -277,9 +277,9 @@ export const namedSide =
 // biome-ignore format: a table
 export const LIST_COMMANDS = commands('list', SINCE.collections, [
   [`LPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', false),
-    'Adds elements at the head of a list', { events: emits('l', 'lpush') }],
+    'Adds elements at the head of a list', { events: emits('l', 'lpush'), pushedWords: 1 }],
   [`RPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', false),
-    'Adds elements at the tail of a list', { events: emits('l', 'rpush') }],
+    'Adds elements at the tail of a list', { events: emits('l', 'rpush'), pushedWords: 1 }],
   [`LPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', true),
     'Adds elements at the head of a list that exists', { events: emits('l', 'lpush') }],
   [`RPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', true),

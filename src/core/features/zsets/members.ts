@@ -208,7 +208,7 @@ const addEvents: Events = (args) => {
 // biome-ignore format: a table
 export const MEMBER_COMMANDS = commands('sorted-set', SINCE.collections, [
   ['ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]', -4, GROWS | SHALLOW, ONE_KEY,
-    add(0), 'Adds members to a sorted set, or changes their scores', { events: addEvents }],
+    add(0), 'Adds members to a sorted set, or changes their scores', { events: addEvents, pushedWords: 2 }],
   ['ZINCRBY key increment member', 4, GROWS | SHALLOW, ONE_KEY, add(INCR),
     'Adds to the score of a member of a sorted set', { events: emits('z', 'zincr') }],
   ['ZREM key member [member ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, zrem,

@@ -188,7 +188,7 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   }
   const reply = watch === null ? REPLIES : guardWords(call, watch, command);
   call.list.add(args, command.flags, state.database, state.isResp3);
-  if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args);
+  if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args, state.lastWait?.wait);
   call.blocks ||= call.wait !== null;
   const mayPop = command.popEnd !== null || (~command.flags & WRITING_SCRIPT) === 0;
   call.mayHold = mayPop && call.wait === null && call.heldKeys.holds(command, args);

@@ -147,6 +147,8 @@ export function newRespState(login: Login, now: number) {
     /** What the request with BLOCKS waits for, until the node has routed it. Then the node's side of it. */
     wait: null as Wait | null,
     waiting: null as Waiting | null,
+    /** The last short blocking command, and its encoding for the store. A worker sends it again. */
+    lastWait: null as { readonly wait: Wait; readonly payload: Uint8Array } | null,
     tracking: null as Tracking | null,
     /** The slot after the commands that were open when REDIRECT first named this connection, if it has. */
     redirectSlot: null as number | null,

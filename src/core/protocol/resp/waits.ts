@@ -1,4 +1,5 @@
 /** Reads what a blocking command waits for. The node does the waiting (node/waiters). */
+import { equalRanges } from '../../../base/copy.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { readMultiPop } from '../../commands/cells/words.ts';
 import { TYPE } from '../../commands/collection.ts';
@@ -46,11 +47,23 @@ type Target = Omit<Wait, 'command' | 'args' | 'timeoutMs'> & { readonly timeout:
 
 const ONE = { from: 1, count: 1, group: '', claimMs: -1, isMany: false, isLeft: false };
 
-/** Null: the command does not wait, or the store will refuse its words. */
-export function waitOf(command: AnyCommand, args: Arguments): Wait | null {
+/**
+ * Null: the command does not wait, or the store will refuse its words. A wait depends only on the
+ * words, so the connection's `last` one serves again if they are the same.
+ */
+export function waitOf(command: AnyCommand, args: Arguments, last?: Wait): Wait | null {
+  if (last !== undefined && areSameWords(last.args, args)) return last;
   const target = command.group === 'stream' ? readTarget(command, args) : popTarget(command, args);
   if (target === null || typeof target.timeout === 'string') return null;
   return { ...target, command, args: args.copy(), timeoutMs: target.timeout };
+}
+
+function areSameWords(kept: Arguments, { source, at, bytes, count }: Arguments): boolean {
+  for (let word = 0; word < count && count === kept.count; word++) {
+    if (bytes[word] !== kept.bytes[word]) return false;
+    if (!equalRanges(source, at[word]!, kept.source, kept.at[word]!, bytes[word]!)) return false;
+  }
+  return count === kept.count;
 }
 
 function popTarget({ keys, group, arity, side }: AnyCommand, args: Arguments): Target | null {

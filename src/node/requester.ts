@@ -21,6 +21,8 @@ export interface Requester {
   readonly whole?: Requester;
   /** When it sends a refused request again by itself (forwarding/patience.ts). Most never do. */
   readonly retries?: 'always' | 'with several groups';
+  /** It sends for many clients, and the end of one of its requests ends no other (proposals/gathering.ts). */
+  readonly isForMany?: true;
   /** Whether the request still waits for its reply. */
   isOpen(slot: number): boolean;
   /** Replies with the result in `row` of `lane`. */

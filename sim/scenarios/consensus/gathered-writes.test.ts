@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { CREDIT_NONCE } from '../../../src/core/forward/codec.ts';
 import { receiveCredit } from '../../../src/node/proposals/back-pressure.ts';
+import { PIPELINE_MAX } from '../../../src/node/proposals/gathering.ts';
 import type { Knobs } from '../directed.ts';
 import { LentClient, startLent } from '../lent-client.ts';
 import { bulk } from '../redis-client.ts';
@@ -14,6 +15,8 @@ function start(knobs: Knobs = {}) {
   const quick = { gatheredWritersMin: 2, quickCommitMs: 20, ...knobs };
   const { scenario, leader, writer } = startLent('leader', quick);
   const clients = Array.from({ length: WRITERS }, () => new LentClient(scenario, leader));
+  const worker = new LentClient(scenario, leader);
+  worker.send(['BRPOP q 0']);
   for (const client of clients) client.ask('SET k old');
   const { counters } = scenario.state(leader);
   const before = counters.proposals;
@@ -33,7 +36,8 @@ function start(knobs: Knobs = {}) {
     }
     scenario.finish();
   };
-  return { scenario, leader, clients, release, finish, entries: () => counters.proposals - before };
+  const entries = () => counters.proposals - before;
+  return { scenario, leader, clients, worker, release, finish, entries };
 }
 
 test('the writes behind an entry in flight share the next one', () => {
@@ -65,6 +69,34 @@ test.each(['GET k1', 'SET other 1'])('a pipelined %s ends the wait', (command) =
   scenario.pass(3);
   expect(entries()).toBe(2);
   finish();
+});
+
+test.each([
+  [PIPELINE_MAX, 1],
+  [PIPELINE_MAX + 1, 2],
+])('after a new pipeline of %i writes, there are %i entries', (writes, expected) => {
+  const { scenario, leader, finish, entries } = start();
+  new LentClient(scenario, leader).send(Array(writes).fill('SET other 1'));
+  scenario.pass(3);
+  expect(entries()).toBe(expected);
+  finish();
+});
+
+test('a write does not wait if an earlier request of its connection is in flight', () => {
+  const { scenario, clients, finish, entries } = start();
+  clients[0]!.send(['SET other 1', 'SET other 2']);
+  scenario.pass(3);
+  expect(entries()).toBe(2);
+  finish();
+});
+
+test("a waiter's pop is gathered with its push", () => {
+  const { scenario, leader, worker, finish, entries } = start();
+  new LentClient(scenario, leader).send(['SADD queues q', 'LPUSH q a']);
+  scenario.pass(3);
+  expect(entries()).toBe(1);
+  finish();
+  expect(worker.texts(1)).toEqual([`*2\r\n${bulk('q')}${bulk('a')}`]);
 });
 
 test('gathered writes succeed through a transfer of leadership', () => {

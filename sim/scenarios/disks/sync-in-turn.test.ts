@@ -133,21 +133,27 @@ test.each([
 });
 
 test.each([
-  [CALM_WRITERS_MAX, 1],
-  [CALM_WRITERS_MAX + 1, 0],
-])('the writes of %i connections make a turn wait %i times', (count, waits) => {
-  const { scenario, leader, countInTurn, calmDown } = start();
-  const writers = Array.from({ length: count }, () => new LentClient(scenario, leader));
-  calmDown();
-  const writeTogether = (): void => {
-    scenario.pause(leader);
-    for (const writer of writers) writer.send(['SET k new', 'SET k newer']);
-    scenario.pass(1);
-    scenario.resume(leader);
-    for (const writer of writers) expect(writer.texts(2)).toEqual([OK, OK]);
-  };
-  expect(countInTurn(1, writeTogether)).toBe(waits);
-});
+  [CALM_WRITERS_MAX, 0, 1],
+  [CALM_WRITERS_MAX + 1, 0, 0],
+  [CALM_WRITERS_MAX + 1, 1, 1],
+])(
+  'the writes of %i connections beside %i workers make a turn wait %i times',
+  (count, workers, waits) => {
+    const { scenario, leader, countInTurn, calmDown } = start();
+    const writers = Array.from({ length: count }, () => new LentClient(scenario, leader));
+    if (workers > 0) new LentClient(scenario, leader).send(['BRPOP q 0']);
+    scenario.pass(5);
+    calmDown();
+    const writeTogether = (): void => {
+      scenario.pause(leader);
+      for (const writer of writers) writer.send(['SET k new', 'SET k newer']);
+      scenario.pass(1);
+      scenario.resume(leader);
+      for (const writer of writers) expect(writer.texts(2)).toEqual([OK, OK]);
+    };
+    expect(countInTurn(1, writeTogether)).toBe(waits);
+  },
+);
 
 test('a node that rarely writes never waits', () => {
   const { scenario, write, countInTurn } = start(1, { idleMarkMs: 1000 });

@@ -4,19 +4,24 @@
  *
  * 1. Many writers wait, and an entry has lately been committed quickly. The nodes' CPU then limits the
  *    rate, and not the round trip.
- * 2. Each write is the only open request of a client of this node. Pipelines and forwarded batches
- *    fill entries by themselves. It also means that no earlier request can fail and end the write.
+ * 2. Each write is a waiter's pop, a settlement of held pops, or from a client of this node whose open
+ *    requests are all in this batch. Otherwise an earlier request could time out and end the write as
+ *    not applied, while it is still in the batch. Only a short pipeline may wait, such as that of
+ *    a job's producer. Long ones and forwarded batches fill entries by themselves.
  * 3. No read waits for the batch.
  * 4. The entry in flight is young. The batch is proposed when that ends, even without an answer.
  * 5. The node does not throttle. The throttle charges a turn's entries to the writers of that turn.
  */
 import type { Group } from '../group.ts';
+import type { Rows } from '../requests/batch.ts';
 import type { ProposalsView } from './view.ts';
 
 /** A quick commit counts for this long. */
 const QUICK_FOR_MS = 1000;
 /** An entry is young for this many times the duration of a quick commit. */
 const YOUNG_COMMITS = 4;
+/** The most writes of a short pipeline. */
+export const PIPELINE_MAX = 4;
 
 /** Returns whether the batch stays open after this turn. It has writes, and an entry waits. */
 export function gatherWrites(node: ProposalsView, group: Group): boolean {
@@ -28,33 +33,40 @@ export function gatherWrites(node: ProposalsView, group: Group): boolean {
   if (raft.leading === null || raft.leading.progress.length === 1) return false;
   if (node.throttle.isOn) return false;
   const until = inFlight.since + YOUNG_COMMITS * node.config.quickCommitMs;
-  if (node.now >= until || !areLoneWrites(node, group) || !hasManyWriters(node, group))
-    return false;
+  if (node.now >= until || !mayAllWait(node, group) || !hasManyWriters(node, group)) return false;
   proposals.gatherUntil = until;
   batch.writes.keep();
   return true;
 }
 
-function hasManyWriters(
-  { config }: ProposalsView,
-  { batch, proposals: { waiting } }: Group,
-): boolean {
-  let missing = config.gatheredWritersMin - batch.writes.rows.count;
-  for (let at = 0; at < waiting.length && missing > 0; at++) {
-    const { count, requester } = waiting[at]!.writes;
-    // The writes of one pipeline are adjacent.
-    for (let row = 0; row < count && missing > 0; row++) {
-      if (row === 0 || requester[row] !== requester[row - 1]) missing--;
-    }
+function hasManyWriters({ config }: ProposalsView, { batch, proposals }: Group): boolean {
+  let missing = config.gatheredWritersMin;
+  missing -= countWriters(batch.writes.rows, missing);
+  for (let at = 0; at < proposals.waiting.length && missing > 0; at++) {
+    missing -= countWriters(proposals.waiting[at]!.writes, missing);
   }
   return missing <= 0;
 }
 
-function areLoneWrites({ connections }: ProposalsView, { batch: { writes } }: Group): boolean {
-  for (let row = writes.keptRows; row < writes.rows.count; row++) {
-    const requester = writes.rows.requester[row]!;
+/** Stops counting at `most`. The writes of one pipeline are adjacent. */
+function countWriters({ count, requester }: Rows, most: number): number {
+  let writers = 0;
+  for (let row = 0; row < count && writers < most; row++) {
+    if (row === 0 || requester[row] !== requester[row - 1] || requester[row]!.isForMany) writers++;
+  }
+  return writers;
+}
+
+/** Whether the writes that this turn has added obey rule 2. */
+function mayAllWait({ connections }: ProposalsView, { batch: { writes } }: Group): boolean {
+  const { count, requester: requesters } = writes.rows;
+  for (let row = writes.keptRows; row < count; ) {
+    const first = row;
+    const requester = requesters[row++]!;
+    if (requester.isForMany) continue;
+    while (row < count && row - first < PIPELINE_MAX && requesters[row] === requester) row++;
     const connection = requester.kind === 'client' ? connections.find(requester.id) : null;
-    if (connection?.requester !== requester || connection.slots.pending > 1) return false;
+    if (connection?.requester !== requester || connection.slots.pending > row - first) return false;
   }
   return true;
 }

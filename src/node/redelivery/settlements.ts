@@ -54,6 +54,7 @@ export class Settlements implements Requester {
   readonly kind = 'client';
   readonly id = -1;
   readonly origin = null;
+  readonly isForMany = true;
   sendAt: number = NEVER;
   readonly #node: RedeliveryView;
   readonly #route: Route;

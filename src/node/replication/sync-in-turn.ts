@@ -8,7 +8,8 @@
  *    sync ends the waiting, and only syncs outside the turn can start it again. A node that rarely
  *    writes never waits.
  * 3. The flush is small, and few writes of few connections are open. With more, the node gains more
- *    by parsing and applying while the disk works.
+ *    by parsing and applying while the disk works. A node with a job queue's workers may have any number
+ *    of connections. Their jobs come in many small entries otherwise, which cost more than that gains.
  * 4. No read has arrived. The first read after a calm time can wait for one sync.
  *
  * The log gets the result as an ordinary completion (docs/internals/adr/0021-fewer-bytes-and-paced-snapshots.md).
@@ -113,7 +114,7 @@ function isDiskQuick({ config }: WalStepView, state: SyncInTurn): boolean {
 }
 
 /** Counts the writes that are proposed and not yet applied, and the connections that sent them. */
-function hasFewWrites({ awake }: WalStepView, { writerIds }: SyncInTurn): boolean {
+function hasFewWrites({ awake, connections }: WalStepView, { writerIds }: SyncInTurn): boolean {
   let writes = 0;
   let writers = 0;
   for (const { proposals } of awake) {
@@ -121,6 +122,7 @@ function hasFewWrites({ awake }: WalStepView, { writerIds }: SyncInTurn): boolea
       const { count, requester } = entry.writes;
       writes += count;
       if (writes > CALM_WRITES_MAX) return false;
+      if (writes > CALM_WRITERS_MAX && !connections.workers.isEmpty) continue;
       for (let row = 0; row < count; row++) {
         const { id } = requester[row]!.whole ?? requester[row]!;
         let at = 0;

@@ -82,6 +82,7 @@ export class Requests implements Requester {
   readonly kind = 'client';
   readonly id = -1;
   readonly origin = null;
+  readonly isForMany = true;
   readonly retries = 'with several groups';
   #next = 0;
   /** By group: the number of the newest write that has been applied. */

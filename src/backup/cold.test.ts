@@ -31,7 +31,11 @@ test('list, verify and restore name an old backup in Glacier, and pass over it',
   expect(await kv('backup', 'list', 's3://backups')).toEqual(
     ok(/\tcold\t2020-01-01T.*\told.apexkv\n.*\tfull\t/),
   );
-  expect(await kv('backup', 'verify', 's3://backups')).toEqual(
+  expect(await kv('backup', 'verify', 's3://backups')).toEqual({
+    status: 1,
+    said: expect.stringContaining('cold files (1)'),
+  });
+  expect(await kv('backup', 'verify', 's3://backups', '--allow-missing', 'cold-files')).toEqual(
     ok(/^cold: s3:..backups.old.apexkv\nok: .* 1 snapshot .*\n.*holds: .*, keys 1\n/),
   );
   expect(await kv('restore', 's3://backups', '--nodes', nodes)).toEqual(

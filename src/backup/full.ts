@@ -14,7 +14,7 @@ import { BackupError, expecting } from './failure.ts';
 import { FileWriter } from './file.ts';
 import { causeText, demandComplete, standbyTextOf } from './incomplete.ts';
 import type { FullManifest, Mark, ReadEntry } from './manifest.ts';
-import type { Chunks, Place } from './places/place.ts';
+import { type Chunks, demandListed, type Place } from './places/place.ts';
 import { hashText, useHelper } from './replica.ts';
 import type { Source } from './source.ts';
 
@@ -93,12 +93,12 @@ export async function writeFull(
     await job.check?.(manifest);
     yield writer.end(manifest);
   }
-  if (place.recipients !== undefined) {
-    const bytes = await writeEncrypted(place, name, chunks(), manifest);
-    return { manifest, bytes, standby };
-  }
-  await place.write(name, chunks());
-  return { manifest, bytes: writer.bytes, standby };
+  const bytes = await (place.recipients === undefined
+    ? place.write(name, chunks()).then(() => writer.bytes)
+    : writeEncrypted(place, name, chunks(), manifest));
+  // An archive's head names its snapshots, so a restore notices one that is not listed.
+  if (origin !== 'follow') await demandListed(place, name, bytes);
+  return { manifest, bytes, standby };
 }
 
 function stateOf(head: SnapshotHead | null, time: number) {

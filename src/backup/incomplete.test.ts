@@ -183,7 +183,25 @@ test('a key that may only list and put stores a backup, and is told what --force
     /^(GET \w|DELETE)/.test(request) ? s3Refusal(403, 'AccessDenied', 'No.') : null;
   const run = () => create(node, 's3://backups/latest.apexkv', '--force');
   expect(await run()).toEqual(saying(0, /^s3:\S+ 0 keys/));
-  expect(await run()).toEqual(saying(0, /warning: the file is replaced without a check/));
+  expect(await run()).toEqual(saying(4, /the cluster is empty, and \S+ may have keys/));
+  await node.run('SET key value');
+  expect(await run()).toEqual(saying(0, /warning: the old file cannot be compared/));
+});
+
+test('a backup counts as stored only once the store lists it', async () => {
+  const node = await LoneNode.boot();
+  const s3 = await S3Mock.open(node.directory);
+  Object.assign(process.env, KEYS);
+  const empty = '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>';
+  let lateListings = 2;
+  s3.intercept = (request) =>
+    request.startsWith('GET ?') && s3.objects.size > 0 && lateListings-- > 0 ? [200, empty] : null;
+  expect(await create(node, 's3://backups/late.apexkv')).toEqual(saying(0, /0 keys/));
+  expect(lateListings).toBe(-1);
+  lateListings = Number.POSITIVE_INFINITY;
+  expect((await create(node, 's3://backups/never.apexkv')).text).toMatch(
+    /^PLACE_FAILED .*never.apexkv, but does not list it/,
+  );
 });
 
 test('a backup of a site that a cut-over has left says so', async () => {

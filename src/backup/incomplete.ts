@@ -118,7 +118,15 @@ export function admitState(state: StoreState, restore: Restore, api: MovedApi = 
  * Throws if `next` shows that its cluster has lost what `old` still has. No record tells a cluster that it
  * was flushed by mistake, formed again on empty disks, or put back to older ones.
  */
-export function demandSuccessor(path: string, old: FullManifest, next: FullManifest): void {
+export function demandSuccessor(
+  path: string,
+  old: FullManifest | 'unread',
+  next: FullManifest,
+): void {
+  if (old === 'unread') {
+    if (keysIn(next) > 0) return;
+    throw keeping(`the cluster is empty, and ${path} may have keys`);
+  }
   const [before, now] = [keysIn(old), keysIn(next)];
   const isSame = old.cluster === next.cluster;
   const counts = `${path} has ${countText(before, 'key')}`;

@@ -73,7 +73,7 @@ test('an export goes on past a lease whose name is above the limit', async () =>
   const nodes = node.hostPort;
   const file = join(node.directory, 'keys.jsonl');
   const { text } = await runCaptured([exporting], ['export', file, '--nodes', nodes]);
-  expect(text).toContain('exported 1 key, skipped 1');
+  expect(text).toMatch(/exported 1 key\n.*Missing or changed: keys \(1\)/);
 });
 
 test('a client that has cached such a key hears of its removal', async () => {

@@ -96,6 +96,8 @@ export interface HeadManifest extends Common {
   readonly groups: readonly GroupHead[];
   /** The names of the snapshots that `follow` keeps. */
   readonly bases: readonly string[];
+  /** How far back a restore must be able to go. Missing: that is unknown, so only --keep prunes. */
+  readonly keepMs?: number | undefined;
   /** `follow` has ended because the cluster no longer has the history of this log. */
   readonly hasDiverged?: true;
 }

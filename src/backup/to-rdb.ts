@@ -13,16 +13,19 @@ import { type Collection, spanOf } from '../core/commands/collection.ts';
 import type { DataType } from '../core/features/data-type.ts';
 import { hasRedis8State, storedValueOf } from '../core/features/dump/public.ts';
 import { type Incompleteness, incompletenessIn } from '../core/features/follow/completeness.ts';
-import type { Addition, RdbTarget } from '../core/features/holding.ts';
+import type { SourcePart } from '../core/features/gap.ts';
+import type { Addition, Holding, RdbTarget } from '../core/features/holding.ts';
 import { FileWriter } from '../core/rdb/file.ts';
 import { VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
 import type { Counted, Value } from '../core/rdb/writer.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { printable } from '../terminal/quoting.ts';
+import { accountOf } from '../transfer/account.ts';
 import { Additions } from '../transfer/additions.ts';
+import { leasedGap } from '../transfer/files/leases.ts';
 import type { Write } from '../transfer/files/output-file.ts';
-import { type Carriers, carriersIn, leftOutText } from '../transfer/holdings.ts';
+import { apartText, PATHS } from '../transfer/paths.ts';
 import { Pauses } from '../transfer/rdb/pauses.ts';
 import { voiceOf } from '../transfer/talk.ts';
 import { CatalogScan } from './catalog-scan.ts';
@@ -35,9 +38,6 @@ const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-
 
 export class RdbExport {
   exported = 0;
-  leased = 0;
-  /** The lines about what the file lacks, or a server cannot read. */
-  listed = 0;
   incomplete: Incompleteness | null = null;
   readonly #taking: Taking;
   readonly #wants: KeyFilter | null;
@@ -47,18 +47,6 @@ export class RdbExport {
   #chunks: Uint8Array[] = [];
   readonly #file: FileWriter;
   readonly #isForRedis8: boolean;
-  readonly #target: RdbTarget;
-  readonly #carriers: Carriers<(snapshot: SpooledSnapshot, time: number) => Iterable<void>> = {
-    settings: 'left-out',
-    users: 'left-out',
-    holding: ({ rdb }) => {
-      const write = rdb?.write;
-      if (write === undefined) return rdb?.additions ? 'with-keys' : 'left-out';
-      return (snapshot) => (this.#wants === null ? write(snapshot, this.#target) : []);
-    },
-    keys: (snapshot, time) => this.#writeKeys(snapshot, time),
-    leases: 'left-out',
-  };
 
   /** `wants` is null for everything. */
   constructor(taking: Taking, wants: KeyFilter | null, isForRedis8: boolean) {
@@ -69,11 +57,6 @@ export class RdbExport {
       this.#chunks.push(new Uint8Array(source.subarray(at, at + count)));
     });
     this.#file = new FileWriter(output, isForRedis8 ? VERSION.REDIS : VERSION.COMMON);
-    this.#target = {
-      ...voiceOf(taking.progress),
-      list: (...cells) => this.#list(0, ...cells),
-      library: (source) => this.#file.library(source),
-    };
   }
 
   async run(write: Write, scratch: FileHandle): Promise<void> {
@@ -95,16 +78,25 @@ export class RdbExport {
         progress.show(`exported ${this.exported} keys`, 0, 0);
       }
     }
-    if (this.#wants === null) progress.say(leftOutText('the file', this.#carriers));
+    if (this.#wants === null) progress.say(apartText(PATHS.rdb));
     this.#file.end();
     await this.#flush(write);
   }
 
   *#writeGroup(snapshot: SpooledSnapshot, time: number): Job {
+    const holdings = this.#wants === null ? HOLDINGS : [];
     // Missing keys are the graver loss, so they are listed before missing declarations.
-    for (const { rdb } of this.#wants === null ? HOLDINGS.toReversed() : [])
-      rdb?.listMissing?.(snapshot, this.#target);
-    for (const carry of carriersIn(this.#carriers)) yield* carry(snapshot, time);
+    for (const it of holdings.toReversed()) it.rdb?.listMissing?.(snapshot, this.#targetOf(it));
+    for (const it of holdings) yield* it.rdb?.write?.(snapshot, this.#targetOf(it)) ?? [];
+    yield* this.#writeKeys(snapshot, time);
+  }
+
+  #targetOf(holding: Holding): RdbTarget {
+    return {
+      ...voiceOf(this.#taking.progress),
+      list: (...cells) => this.#miss(holding, cells),
+      library: (source) => this.#file.library(source),
+    };
   }
 
   *#writeKeys(snapshot: SpooledSnapshot, time: number): Job {
@@ -119,7 +111,7 @@ export class RdbExport {
         key,
         value instanceof Uint8Array ? '' : value.type.name,
       );
-      if (item.isLeased) this.leased++;
+      if (item.isLeased) accountOf(this.#taking.progress).miss(leasedGap(key, database));
       else yield* this.#writeKey(item, added);
     }
     for (const added of additions.restAt(time - snapshot.head.clockOffset)) {
@@ -172,8 +164,12 @@ export class RdbExport {
 
   #list(database: number, ...cells: string[]): void {
     if (database !== 0) cells.push(`database ${database}`);
+    this.#miss('keys', cells);
+  }
+
+  #miss(part: SourcePart, cells: readonly string[]): void {
     this.#taking.progress.print(cells.join('\t'));
-    this.listed++;
+    accountOf(this.#taking.progress).miss({ part, text: null });
   }
 
   #flush(write: Write): Promise<void> {

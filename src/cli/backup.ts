@@ -13,16 +13,18 @@ import { historyOf, type KeyEvent } from '../backup/history.ts';
 import { demandSuccessor, keeping, setBackText } from '../backup/incomplete.ts';
 import { DIVERGED_TEXT } from '../backup/joining.ts';
 import { type FullManifest, fullName, headName, shortId } from '../backup/manifest.ts';
-import { locate, type PlaceFlags } from '../backup/places/place.ts';
+import { demandListed, locate, type PlaceFlags } from '../backup/places/place.ts';
 import { Source } from '../backup/source.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';
 import { verifyArchive } from '../backup/verify.ts';
+import { exactDurationText } from '../base/quantities.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { typeName, wholeTypeNamed } from '../core/apply/data-types.ts';
 import { formOf, type OutputForm, printFailure } from '../terminal/output.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
+import { accountOf } from '../transfer/account.ts';
 import {
   chooseArchive,
   clusterOption,
@@ -50,6 +52,7 @@ import {
   timeoutOption,
 } from './options/arguments.ts';
 import { nodesIn, withNodeFlags } from './options/http-nodes.ts';
+import { type MissingFlags, missingOption } from './options/missing-flag.ts';
 import { stopSignal } from './serve/signals.ts';
 
 const TIMEOUT_MS = 60_000;
@@ -57,7 +60,7 @@ const SHOWN_BYTES_MAX = 200;
 /** The last time that a Date can hold. A key may expire later. */
 const DATE_MS_MAX = 8.64e15;
 
-interface Flags extends AccessFlags, PlaceFlags {
+interface Flags extends AccessFlags, PlaceFlags, MissingFlags {
   readonly force?: true;
   readonly allowIncomplete?: true;
   readonly allowPlain?: true;
@@ -66,7 +69,7 @@ interface Flags extends AccessFlags, PlaceFlags {
   readonly output?: OutputForm;
   readonly interval: number;
   readonly snapshotEvery: number;
-  readonly keep: number;
+  readonly keep?: number;
   readonly buffer: number;
   readonly metrics?: Address;
   readonly db?: number;
@@ -97,7 +100,12 @@ export function register(program: Command): void {
         spanOption('--interval <duration>', 'how often new writes are stored in the archive', '5s'),
       )
       .addOption(spanOption('--snapshot-every <duration>', 'how often a snapshot is taken', '6h'))
-      .addOption(spanOption('--keep <duration>', 'how far back a restore can go', '7d'))
+      .addOption(
+        spanOption(
+          '--keep <duration>',
+          "how far back a restore can go (default: the archive's own, and 7d for a new one)",
+        ),
+      )
       .addOption(
         new Option(
           '--buffer <size>',
@@ -112,6 +120,7 @@ export function register(program: Command): void {
       .addOption(clusterOption())
       .addOption(outputOption()),
     add('verify', 'read and replay the backups, and report each fault', verify)
+      .addOption(missingOption())
       .addOption(identityOption())
       .addOption(clusterOption()),
     add('history', "print a key's changes, with their times", history)
@@ -125,6 +134,7 @@ export function register(program: Command): void {
       .addOption(new Option('--etcd', "show only etcd's key").conflicts('db'))
       .option('--since <time>', 'leave out the changes before this time', moment)
       .option('--until <time>', 'leave out the changes after this time', moment)
+      .addOption(missingOption())
       .addOption(clusterOption())
       .addOption(outputOption('raw').choices(['raw', 'jsonl'])),
   ];
@@ -148,7 +158,10 @@ const create: Action = async (command, flags, progress) => {
   const old = flags.force && !allowsIncomplete ? await replacedIn(location, progress) : null;
   const check = (next: FullManifest) => old && demandSuccessor(place.pathOf(name), old, next);
   // The cluster's history must have the file's last entries. Those from `recover` may be uncommitted.
-  const earlier = old?.cluster === source.cluster && old.origin !== 'recover' ? old.groups : [];
+  const earlier =
+    old !== 'unread' && old?.cluster === source.cluster && old.origin !== 'recover'
+      ? old.groups
+      : [];
   const signal = stopSignal();
   try {
     const taking = {
@@ -188,6 +201,12 @@ const follow: Action = async (command, flags, progress) => {
   const stop = stopSignal();
   const served = metrics === undefined ? '' : `, metrics at ${addressText(metrics)}`;
   progress.say(`archiving cluster ${shortId(source.cluster)} to ${place.pathOf('')}${served}`);
+  const kept = follower.writer.keepMs;
+  progress.say(
+    kept === undefined
+      ? 'warning: the archive reaches back more than 7d, and names no retention. Nothing is pruned until you give --keep'
+      : `keeping ${exactDurationText(kept)}`,
+  );
   if (place.recipients !== undefined) {
     progress.say(`encrypting to ${labelsText(place.recipients.labels)}`);
     if (follower.writer.archive.fulls.some(({ manifest }) => manifest.recipients === undefined)) {
@@ -212,6 +231,7 @@ const follow: Action = async (command, flags, progress) => {
   } finally {
     server?.close().closeAllConnections();
   }
+  await demandListed(place, headName(source.cluster));
   progress.say('stopped; everything that was read is stored');
 };
 
@@ -224,15 +244,18 @@ const list: Action = async (command, flags, progress) => {
 };
 
 const verify: Action = async (command, flags, progress) => {
+  const account = accountOf(progress);
+  account.allow(flags.allowMissing);
   let [count, checked, passed] = [0, 0, 0];
   for (const archive of await archivesOf(command, flags, progress)) {
     const [cold, held] = [new Set<string>(), new Map<string, number>()];
     const faults = await verifyArchive(archive, progress, cold, held);
     for (const name of cold) progress.print(`cold: ${escapeControls(archive.place.pathOf(name))}`);
-    for (const gap of holesOf(archive).filter(({ isGap }) => isGap)) {
-      progress.print(`gap: ${holeText(gap)}`);
-    }
-    if (archive.head?.hasDiverged) progress.print(`diverged: ${DIVERGED_TEXT}`);
+    const lacks = holesOf(archive).flatMap((it) => (it.isGap ? `gap: ${holeText(it)}` : []));
+    if (archive.head?.hasDiverged) lacks.push(`diverged: ${DIVERGED_TEXT}`);
+    for (const line of lacks) progress.print(line);
+    account.miss({ part: 'moments', text: null, count: lacks.length });
+    account.miss({ part: 'cold files', text: null, count: cold.size });
     for (const fault of faults) progress.print(`fault: ${escapeControls(fault)}`);
     const [fulls = 0, logs = 0] = [archive.fulls, archive.logs].map(
       (files) => files.filter(({ name }) => !cold.has(name)).length,
@@ -240,7 +263,8 @@ const verify: Action = async (command, flags, progress) => {
     const files = `${countText(fulls, 'snapshot')} and ${countText(logs, 'log file')}`;
     const rest = cold.size === 0 ? '' : `; not checked: ${countText(cold.size, 'cold file')}`;
     const isAllCold = cold.size > 0 && fulls + logs === 0;
-    if (faults.length === 0 && !isAllCold)
+    const isChecked = !isAllCold && (cold.size === 0 || account.allows('cold files'));
+    if (faults.length === 0 && isChecked && (lacks.length === 0 || account.allows('moments')))
       progress.print(`ok: cluster ${archive.id}, ${files}${rest}`);
     const parts = [...held].map(([part, items]) => `${part} ${items}`);
     if (parts.length > 0) progress.say(`the newest snapshot holds: ${parts.join(', ')}`);
@@ -254,10 +278,11 @@ const verify: Action = async (command, flags, progress) => {
 
 const history: Action = async (command, flags, progress) => {
   const archive = chooseArchive(await archivesOf(command, flags, progress));
+  accountOf(progress).allow(flags.allowMissing);
   const since = flags.since === undefined ? 0 : msOf('--since', flags.since, progress);
   const until = flags.until === undefined ? Infinity : msOf('--until', flags.until, progress);
   for (const hole of holesOf(archive).filter(({ from, to }) => to >= since && from <= until)) {
-    progress.say(`note: the archive lacks ${holeText(hole)}`);
+    accountOf(progress).miss({ part: 'moments', text: `the archive lacks ${holeText(hole)}` });
   }
   for (const { error } of archive.unreadable) progress.say(`note: ${error.detail}`);
   let wasLeased = false;

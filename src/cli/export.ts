@@ -7,14 +7,14 @@ import { runAction } from '../backup/failure.ts';
 import { causeText, demandComplete } from '../backup/incomplete.ts';
 import { Source } from '../backup/source.ts';
 import { RdbExport } from '../backup/to-rdb.ts';
-import { EXIT } from '../base/exit.ts';
 import { Glob } from '../base/glob.ts';
 import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import type { Incompleteness } from '../core/features/follow/completeness.ts';
-import { countText, leasedText, type Progress } from '../terminal/progress.ts';
+import { countText, type Progress } from '../terminal/progress.ts';
+import { accountOf } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
-import { notesOn, usage } from '../transfer/failure.ts';
+import { demandWhole, notesOn, usage } from '../transfer/failure.ts';
 import { CsvWriter } from '../transfer/files/csv.ts';
 import { type Format, formatOfName } from '../transfer/files/from-file.ts';
 import { type Write, withOutput, withScratch } from '../transfer/files/output-file.ts';
@@ -24,11 +24,12 @@ import { demandKeysInFile } from '../transfer/safety/read-back.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, timeoutOption } from './options/arguments.ts';
 import { httpOption, nodesIn } from './options/http-nodes.ts';
+import { type MissingFlags, missingOption } from './options/missing-flag.ts';
 
 const TIMEOUT_MS = 30_000;
 const DELIMITERS = { comma: ',', semicolon: ';', tab: '\t' };
 
-interface ExportFlags extends ClusterFlags {
+interface ExportFlags extends ClusterFlags, MissingFlags {
   readonly format?: Format | 'rdb';
   readonly delimiter?: keyof typeof DELIMITERS;
   readonly redis8?: true;
@@ -65,12 +66,13 @@ export function register(program: Command): void {
     )
     .addOption(httpOption(', which an RDB export reads from'))
     .option(ALLOW_FLAG, 'export a cluster that is being filled, or that `go-back` has emptied')
+    .addOption(missingOption())
     .addOption(timeoutOption(TIMEOUT_MS));
   withAccess(command).action((path: string, flags: ExportFlags) => {
     const isRdb = flags.format === undefined ? /\.rdb$/i.test(path) : flags.format === 'rdb';
-    if (isRdb) return runAction((progress) => exportRdb(path, command, progress));
-    return runAction(async (progress) => {
-      process.exitCode = await exportTo(path, flags, progress);
+    return runAction((progress) => {
+      accountOf(progress).allow(flags.allowMissing);
+      return isRdb ? exportRdb(path, command, progress) : exportTo(path, flags, progress);
     });
   });
 }
@@ -78,8 +80,17 @@ export function register(program: Command): void {
 const patternOf = ({ match, prefix = '' }: ExportFlags): Buffer =>
   Buffer.from(match ?? `${escapePattern(prefix)}*`);
 
-function noteIncomplete(state: Incompleteness | null, progress: Progress): void {
+/** A file with gaps gets a name that is free, but never replaces another file. */
+const checkOf =
+  (path: string, format: Format | 'rdb', copy: { exported: number }, progress: Progress) =>
+  async (file: FileHandle, isReplacing: boolean): Promise<void> => {
+    if (isReplacing) demandWhole(progress, `${path} stays as it was.`);
+    await demandKeysInFile(file, { format, keys: copy.exported }, progress);
+  };
+
+function report(keys: number, state: Incompleteness | null, progress: Progress): void {
   if (state !== null) progress.say(`note: the export is incomplete, because ${causeText(state)}`);
+  progress.say(`exported ${countText(keys, 'key')}`);
 }
 
 async function exportRdb(path: string, command: Command, progress: Progress): Promise<void> {
@@ -108,16 +119,12 @@ async function exportRdb(path: string, command: Command, progress: Progress): Pr
   await withOutput(
     path,
     (write) => withScratch(path, (scratch) => copy.run(write, scratch)),
-    (file) => demandKeysInFile(file, { format: 'rdb', keys: copy.exported }, progress),
+    checkOf(path, 'rdb', copy, progress),
   );
-  if (copy.leased > 0) progress.say(leasedText(copy.leased));
-  noteIncomplete(copy.incomplete, progress);
-  const listed = copy.listed === 0 ? '' : `; listed ${countText(copy.listed, 'problem')}`;
-  progress.say(`exported ${countText(copy.exported, 'key')}${listed}`);
-  process.exitCode = copy.listed === 0 ? EXIT.OK : EXIT.ERROR;
+  report(copy.exported, copy.incomplete, progress);
 }
 
-async function exportTo(path: string, flags: ExportFlags, progress: Progress): Promise<number> {
+async function exportTo(path: string, flags: ExportFlags, progress: Progress): Promise<void> {
   const csv = csvWriterOf(path, flags, progress);
   if (flags.http !== undefined) throw usage('--http is only for an RDB file.');
   if (flags.redis8) throw usage('--redis-8 is only for an RDB file.');
@@ -140,12 +147,7 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
     // An importer may have emptied the cluster during the scan.
     await judge();
   };
-  const check = (file: FileHandle) =>
-    demandKeysInFile(
-      file,
-      { format: csv === null ? 'jsonl' : 'csv', keys: copy.exported },
-      progress,
-    );
+  const check = checkOf(path, csv === null ? 'jsonl' : 'csv', copy, progress);
   try {
     await connection.open('--nodes');
     await judge();
@@ -153,11 +155,7 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
   } finally {
     connection.close();
   }
-  if (copy.leased > 0) progress.say(leasedText(copy.leased));
-  noteIncomplete(incomplete, progress);
-  const skipped = copy.skipped === 0 ? '' : `, skipped ${copy.skipped}`;
-  progress.say(`exported ${countText(copy.exported, 'key')}${skipped}`);
-  return copy.skipped === 0 ? EXIT.OK : EXIT.ERROR;
+  report(copy.exported, incomplete, progress);
 }
 
 /** Null: JSON lines. */

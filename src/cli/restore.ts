@@ -51,10 +51,11 @@ import {
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, integerWithin, timeoutOption, valueParser } from './options/arguments.ts';
 import { httpAddressOrExit, httpOption } from './options/http-nodes.ts';
+import { type MissingFlags, missingOption } from './options/missing-flag.ts';
 
 const TIMEOUT_MS = 60_000;
 
-interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
+interface Flags extends ClusterFlags, PlaceFlags, EntryFlags, MissingFlags {
   readonly http?: readonly Address[];
   readonly at?: Moment;
   readonly before?: readonly GroupRevision[];
@@ -173,6 +174,7 @@ export function register(program: Command): void {
     )
     .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
     .addOption(incompleteOption('restore a backup or a moment that lacks keys'))
+    .addOption(missingOption())
     .addOption(identityOption())
     .addOption(clusterOption())
     .addOption(nodesOption())
@@ -221,6 +223,7 @@ async function restore(
   http: () => readonly Address[],
   progress: Progress,
 ) {
+  accountOf(progress).allow(flags.allowMissing);
   const archives = await findArchives(await locate(place, flags), flags.cluster, progress);
   const access = await accessOf(flags);
   const { timeout: timeoutMs, match } = flags;

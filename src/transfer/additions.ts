@@ -9,6 +9,10 @@ export class Additions {
   readonly #keys = new Map<string, Addition>();
 
   constructor(all: readonly Addition[]) {
+    this.add(all);
+  }
+
+  add(all: readonly Addition[]): void {
     for (const it of all) this.#keys.set(nameOf(it.database, it.key), it);
   }
 

@@ -28,6 +28,8 @@ export interface Server {
   send(commands: Commands): Promise<RespReply[]>;
   /** What to throw for an error in reply to this command. */
   refusalOf(command: string, reply: RespReply): Error;
+  /** Is told of a part of a key that no command reads, so that a copy lacks it. */
+  lacks?(key: Uint8Array, what: string): void;
 }
 
 /** While the key was read, it has lost its type, a stream its group, or a list has changed. */
@@ -216,6 +218,8 @@ export class Pages {
       if (fieldOf(group, 'pending') !== '0') waiting.push(name);
     }
     const info = await this.#ask(() => ['XINFO', 'STREAM', this.#key]);
+    if (Number(fieldOf(info, 'iids-tracked')) > 0)
+      this.#server.lacks?.(this.#key, 'the messages that idempotent XADD remembers');
     const head = {
       lastId: fieldOf(info, 'last-generated-id')!,
       entriesAdded: fieldOf(info, 'entries-added'),

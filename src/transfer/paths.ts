@@ -2,8 +2,10 @@
  * What each path of a copy promises to carry (ADR 0073). The rows of the holdings come from the list of
  * features. docs/reference/copies.md shows this table.
  */
+
 import type { CommonPart, SourcePart } from '../core/features/gap.ts';
 import type { Holding, RedisPath } from '../core/features/holding.ts';
+import { nameOfPart, PARTS } from './account.ts';
 
 /**
  *   carried   The copy has the part. Whatever of it is missing is a gap.
@@ -16,7 +18,7 @@ export type Carriage = 'carried' | 'gap' | 'ended' | 'apart' | 'none';
 
 export interface Path {
   readonly title: string;
-  /** Every path carries databases and keys. Any other part that is not named here is `none`. */
+  /** Databases and keys are `carried` unless they are named here, and other parts are `none`. */
   readonly common: Partial<Record<CommonPart, Carriage>>;
   holding(holding: Holding): Carriage;
 }
@@ -55,9 +57,20 @@ export const PATHS = {
   redisCopy: ofRedis('import from Redis', 'copy', 'carried'),
   redisFollow: ofRedis('following Redis', 'follow', 'carried'),
   redisFile: ofRedis('import of RDB or AOF', 'file', 'none'),
+  etcd: {
+    title: 'import from etcd or its file',
+    common: { databases: 'none', keys: 'none', users: 'apart', settings: 'apart' },
+    holding: ({ stage }) => (stage === 'beside-keys' ? 'carried' : 'none'),
+  },
 } satisfies Record<string, Path>;
 
 export function carriageOf(path: Path, part: SourcePart): Carriage {
-  if (part === 'databases' || part === 'keys') return 'carried';
-  return typeof part === 'string' ? (path.common[part] ?? 'none') : path.holding(part as Holding);
+  if (typeof part !== 'string') return path.holding(part as Holding);
+  return path.common[part] ?? (part === 'databases' || part === 'keys' ? 'carried' : 'none');
+}
+
+/** The note on the parts that are not data, and that a file does not have. */
+export function apartText(path: Path): string {
+  const names = PARTS.filter((it) => carriageOf(path, it) === 'apart').map(nameOfPart);
+  return `note: the file leaves out ${names.join(', ').replace(/, (?!.*,)/, ' and ')}`;
 }

@@ -124,8 +124,8 @@ backup:
   caSecret: ""
   # The public keys of age, age1…, to which the files are encrypted.
   encryptTo: []
-  # How far back a restore can go.
-  keep: 7d
+  # How far back a restore can go. If it is empty, the archive keeps its own retention, and a new one gets 7d.
+  keep: ""
   # Further flags of `kv backup follow`.
   extraArgs: []
   resources:

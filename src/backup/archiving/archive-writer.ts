@@ -24,6 +24,13 @@ import { stateIn } from '../timeline.ts';
 import type { Piece } from './group-tail.ts';
 import type { Start } from './start.ts';
 
+export interface ArchiveOptions {
+  readonly intervalMs: number;
+  readonly snapshotEveryMs: number;
+  /** Undefined: the archive keeps its retention. */
+  readonly keepMs: number | undefined;
+}
+
 interface Queued extends Omit<Piece, 'file'> {
   readonly file: { readonly name: string; readonly packed: Promise<Buffer> } | null;
 }
@@ -46,6 +53,9 @@ export class ArchiveWriter {
   bufferedBytes = 0;
   /** When the oldest position in the stored head was asked for. Null: a group has none yet. */
   storedAt: number | null = null;
+  /** The retention: that of --keep, or else the archive's own. Undefined: it is unknown, so nothing is pruned. */
+  keepMs: number | undefined;
+  readonly #isKeepAsked: boolean;
   readonly #cluster: string;
   readonly #intervalMs: number;
   readonly #queue: Queued[] = [];
@@ -60,10 +70,12 @@ export class ArchiveWriter {
   /** When `hasWork` first saw the change. */
   #changedAt: number | null = null;
 
-  constructor({ archive, groups }: Start, cluster: string, intervalMs: number) {
+  constructor({ archive, groups, keepMs }: Start, cluster: string, options: ArchiveOptions) {
+    this.keepMs = options.keepMs ?? keepMs;
     this.archive = archive;
     this.#cluster = cluster;
-    this.#intervalMs = intervalMs;
+    this.#intervalMs = options.intervalMs;
+    this.#isKeepAsked = options.keepMs !== undefined;
     this.#groups = [...groups];
     this.#askedAt = groups.map(() => null);
     this.#outdated = new Set(beforeKeyChange(archive).map(({ name }) => name));
@@ -192,6 +204,7 @@ export class ArchiveWriter {
     const { archive } = this;
     const stored = await readHead(archive);
     for (const group of stored?.groups ?? []) this.#change(group);
+    if (!this.#isKeepAsked) this.keepMs = stored?.keepMs ?? this.keepMs;
     const known = [...archive.unreadable, ...archive.fulls].map(({ name }) => name);
     const bases = new Set(stored?.bases ?? known.filter(isBaseName));
     const changes = [...this.#bases];
@@ -205,6 +218,7 @@ export class ArchiveWriter {
       recipients,
       groups,
       bases: [...bases],
+      keepMs: this.keepMs,
       ...ending,
     };
     this.#isChanged = false;

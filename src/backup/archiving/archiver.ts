@@ -24,10 +24,10 @@ import { entriesIn, plain, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
 import type { Source } from '../source.ts';
 import { stateIn } from '../timeline.ts';
-import { ArchiveWriter } from './archive-writer.ts';
+import { type ArchiveOptions, ArchiveWriter } from './archive-writer.ts';
 import { GroupTail } from './group-tail.ts';
 import { type Start, startOf } from './start.ts';
-import { Upkeep, type UpkeepOptions } from './upkeep.ts';
+import { Upkeep } from './upkeep.ts';
 
 const LOOK_EVERY_MS = 20;
 const RETRY_MS = { least: 100, most: 5000 };
@@ -36,7 +36,7 @@ const LAST_POSITION_WITHIN_MS = 3000;
 const SNAPSHOT_PATIENCE_MS = 10_000;
 const COMPLETE = 'the cluster is complete now';
 
-export interface FollowOptions extends UpkeepOptions {
+export interface FollowOptions extends ArchiveOptions {
   readonly bufferBytes: number;
 }
 
@@ -63,7 +63,7 @@ export class Archiver {
   private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
     const restorable = start.restorable ?? Date.now();
     this.#safeAt = performance.now() - Math.max(0, Date.now() - restorable);
-    this.writer = new ArchiveWriter(start, source.cluster, options.intervalMs);
+    this.writer = new ArchiveWriter(start, source.cluster, options);
     this.hasDiverged = start.archive.head?.hasDiverged === true;
     this.#upkeep = new Upkeep(this.writer, options, progress);
     this.#source = source;

@@ -1,9 +1,9 @@
 /** Where `kv backup follow` goes on. It holds the names of only one group's log files at a time. */
-import { type Archive, newArchive, readFulls, readHead } from '../archive.ts';
+import { type Archive, endOf, newArchive, readFulls, readHead } from '../archive.ts';
 import { labelsText } from '../encryption/keys.ts';
 import { BackupError } from '../failure.ts';
 import { listLogs, openLog } from '../log-file.ts';
-import { clockOf, type GroupHead, shortId } from '../manifest.ts';
+import { clockOf, type GroupHead, isBaseName, shortId, timeInName } from '../manifest.ts';
 import type { Place } from '../places/place.ts';
 import type { Source } from '../source.ts';
 import { runsOf, stretchesOf } from '../timeline.ts';
@@ -16,6 +16,23 @@ export interface Start {
   readonly filedUntil: readonly number[];
   /** The last time by the clocks that can be restored. Null: none. */
   readonly restorable: number | null;
+  /** The retention that holds without --keep. Undefined: it is unknown. */
+  readonly keepMs: number | undefined;
+}
+
+const HOUR_MS = 3_600_000;
+const USUAL_KEEP_MS = 168 * HOUR_MS;
+
+/**
+ * The head of an earlier release has no retention. If the default would have pruned a snapshot that
+ * the archive still has, somebody has asked for a longer one.
+ */
+function retentionOf(archive: Archive): number | undefined {
+  if (archive.head?.keepMs !== undefined) return archive.head.keepMs;
+  const names = [...archive.fulls, ...archive.unreadable].map(({ name }) => name);
+  const limit = endOf(archive) - USUAL_KEEP_MS - HOUR_MS;
+  const old = names.filter((name) => isBaseName(name) && timeInName(name)! < limit);
+  return old.length > 1 ? undefined : USUAL_KEEP_MS;
 }
 
 export async function startOf(
@@ -50,5 +67,5 @@ export async function startOf(
     ends.push(...stretches.slice(-1).map(clockOf));
   }
   const restorable = ends.length === groups.length ? Math.min(...ends) : null;
-  return { archive, groups, filedUntil, restorable };
+  return { archive, groups, filedUntil, restorable, keepMs: retentionOf(archive) };
 }

@@ -1,10 +1,12 @@
 /** Merging and pruning in virtual time. Each test continues an archive of release 9fba6f63. */
+
 import { randomBytes } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { NODE_DEFAULTS } from '../../node/config.ts';
 import type { LogFile } from '../archive.ts';
+import { manifestFile } from '../file.ts';
 import { isWithin, listLogs, logBytes, openLog } from '../log-file.ts';
-import { logName } from '../manifest.ts';
+import { headName, logName } from '../manifest.ts';
 import type { Chunks } from '../places/place.ts';
 import { replicaAt } from '../replica.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
@@ -216,3 +218,47 @@ test('a merged file of which the store has kept only the start does not replace 
   expect(await faultsIn(place)).toEqual([]);
   expect(await indexAt(place, cluster.now - 11_000)).toBe(cluster.position(3).index - 11);
 });
+
+test('a run without --keep prunes by the retention of the archive, and one with it changes that', async () => {
+  const { place, cluster, run } = await open();
+  await run(1);
+  const bases = () => [...place.files.keys()].filter((name) => name.includes('-base-')).length;
+  const runWith = async (keepMs: number | undefined): Promise<number> => {
+    cluster.archivers.length = 0;
+    const archiver = await cluster.follow({ ...SMALL, keepMs });
+    for (let tick = 0; tick < 6; tick++) {
+      cluster.advance(SMALL.snapshotEveryMs);
+      await archiver.tick();
+    }
+    return (await archiveIn(place)).head!.keepMs!;
+  };
+  expect(await runWith(undefined)).toBe(SMALL.keepMs);
+  const few = bases();
+  expect(few).toBeLessThanOrEqual(5);
+  expect([await runWith(HOUR_MS), await runWith(undefined)]).toEqual([HOUR_MS, HOUR_MS]);
+  expect(bases()).toBeGreaterThanOrEqual(few + 10);
+});
+
+test.each([
+  [3, 168 * HOUR_MS],
+  [20, undefined],
+])(
+  'an archive of an earlier release that reaches back %i days gets the retention %s',
+  async (days, keepMs) => {
+    const daily = { intervalMs: 24 * HOUR_MS, snapshotEveryMs: 24 * HOUR_MS, keepMs: 1e12 };
+    const { place, cluster, run } = await open(daily);
+    await run(days);
+    const head = { ...(await archiveIn(place)).head!, keepMs: undefined };
+    await place.write(headName(head.cluster), manifestFile(head));
+    const bases = () => [...place.files.keys()].filter((name) => name.includes('-base-'));
+    const before = bases();
+    cluster.archivers.length = 0;
+    const archiver = await cluster.follow({ ...daily, keepMs: undefined });
+    for (let day = 0; day < 3; day++) {
+      cluster.advance(daily.intervalMs);
+      await archiver.tick();
+    }
+    expect((await archiveIn(place)).head!.keepMs).toBe(keepMs);
+    expect(bases()).toEqual(expect.arrayContaining(before));
+  },
+);

@@ -30,16 +30,10 @@ import {
   timeInName,
 } from '../manifest.ts';
 import { isSuperseded, stateIn } from '../timeline.ts';
-import type { ArchiveWriter } from './archive-writer.ts';
+import type { ArchiveOptions, ArchiveWriter } from './archive-writer.ts';
 import { KeyChange, merge, mergesOf, rangeOf } from './merge.ts';
 
 const ROUND_EVERY_MS_MAX = 60_000;
-
-export interface UpkeepOptions {
-  readonly intervalMs: number;
-  readonly snapshotEveryMs: number;
-  readonly keepMs: number;
-}
 
 /** The oldest snapshot to keep. */
 interface Oldest {
@@ -53,7 +47,7 @@ export class Upkeep {
   readonly everyMs: number;
   readonly #writer: ArchiveWriter;
   readonly #archive: Archive;
-  readonly #options: UpkeepOptions;
+  readonly #options: ArchiveOptions;
   readonly #progress: Progress;
   /** With this length a window has as many files as there are windows between two snapshots. */
   readonly #windowMs: number;
@@ -62,14 +56,14 @@ export class Upkeep {
   /** By group: the indexes at which merges have met other keys. The next round merges each side. */
   readonly #keyChanges = new Map<number, number[]>();
 
-  constructor(writer: ArchiveWriter, options: UpkeepOptions, progress: Progress) {
-    const { intervalMs, snapshotEveryMs, keepMs } = options;
+  constructor(writer: ArchiveWriter, options: ArchiveOptions, progress: Progress) {
+    const { intervalMs, snapshotEveryMs } = options;
     this.#writer = writer;
     this.#archive = writer.archive;
     this.#options = options;
     this.#progress = progress;
     this.#windowMs = Math.max(intervalMs, Math.round(Math.sqrt(intervalMs * snapshotEveryMs)));
-    this.everyMs = Math.min(ROUND_EVERY_MS_MAX, this.#windowMs, keepMs);
+    this.everyMs = Math.min(ROUND_EVERY_MS_MAX, this.#windowMs, writer.keepMs ?? Infinity);
   }
 
   async round(signal: AbortSignal): Promise<void> {
@@ -96,8 +90,9 @@ export class Upkeep {
     return this.#archive.fulls.filter(isOwn);
   }
 
-  #oldest({ groups }: HeadManifest): Oldest | null {
-    const { keepMs, snapshotEveryMs } = this.#options;
+  #oldest({ groups, keepMs: stored }: HeadManifest): Oldest | null {
+    const { keepMs = stored, snapshotEveryMs } = this.#options;
+    if (keepMs === undefined) return null;
     const full = this.#bases.findLast((it) => stateIn(it, 0).time <= groups[0]!.time - keepMs);
     let oldest: Oldest | null = full ? { begun: timeInName(full.name)!, full } : null;
     // A name tells when a snapshot was begun. Its state is later.

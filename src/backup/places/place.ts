@@ -1,6 +1,8 @@
 /** Where backups are kept: a folder or a bucket, and perhaps one file in it. */
+
 import { statSync } from 'node:fs';
 import { basename, dirname, extname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt } from '../../base/attempt.ts';
 import { type KeyFlags, type Keys, keysOf } from '../encryption/keys.ts';
 import { BackupError } from '../failure.ts';
@@ -47,6 +49,23 @@ export interface PlaceFlags extends KeyFlags {
   readonly s3Credentials?: CredentialSource;
   readonly s3Ca?: string;
   readonly s3VirtualHosts?: true;
+}
+
+/** The pauses between the listings of `demandListed`. */
+const LISTED_WITHIN_MS = [100, 400, 1500, 3000, 5000];
+
+/**
+ * Throws unless the place lists a written file, with this size if one is given. A store may serve a
+ * file long before it lists it, and a restore chooses among the listed files.
+ */
+export async function demandListed(place: Place, name: string, bytes?: number): Promise<void> {
+  for (const pauseMs of [...LISTED_WITHIN_MS, 0]) {
+    const listed = (await place.list(name)).find((it) => it.name === name);
+    if (listed !== undefined && listed.bytes === (bytes ?? listed.bytes)) return;
+    await sleep(pauseMs);
+  }
+  const cause = `the store has taken ${place.pathOf(name)}, but does not list it`;
+  throw new BackupError('PLACE_FAILED', `${cause}, so a restore would not find it`);
 }
 
 export async function locate(text: string, flags: PlaceFlags): Promise<Location> {

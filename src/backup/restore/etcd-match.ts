@@ -13,13 +13,14 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { KeyValue } from '../../core/features/etcd/changes.ts';
 import type { EtcdLease } from '../../core/features/etcd/copied.ts';
-import { type EtcdItem, etcdItemsOf } from '../../core/features/etcd/holding.ts';
+import { ETCD_KEYS, type EtcdItem, etcdItemsOf } from '../../core/features/etcd/holding.ts';
 import { leasesOf } from '../../core/features/etcd/leases.ts';
 import { etcdOf } from '../../core/features/etcd/share.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { keyText } from '../../transfer/etcd/target.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { admitState } from '../incomplete.ts';
@@ -217,7 +218,8 @@ export class EtcdRestore {
     else if (outcome !== 'spared') this.#report[outcome]++;
     if (outcome === 'tooLong') {
       const remedy = 'Raise that with `kv config set etcd-max-request SIZE`, and restore again';
-      progress.say(`note: etcd's key ${keyText(key)} exceeds the limit of a request. ${remedy}`);
+      const text = `etcd's key ${keyText(key)} exceeds the limit of a request. ${remedy}`;
+      accountOf(progress).miss({ part: ETCD_KEYS, text });
     }
     const word =
       isDryRun && isWrite(outcome) ? WORDS[outcome] : outcome === 'conflict' ? outcome : null;

@@ -1,6 +1,5 @@
 /** Restores the keys that match a pattern into a cluster that serves. It deletes none of Redis' keys. */
 
-import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { escapePattern } from '../../core/access/rights.ts';
@@ -8,14 +7,14 @@ import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import type { Question } from '../../core/features/talk.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
-import { converse, requesting, voiceOf } from '../../transfer/talk.ts';
+import { askingBy, converse, voiceOf, waitingOn } from '../../transfer/talk.ts';
 import { replicaBefore, replicaBeforeEtcd } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
@@ -177,23 +176,19 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
       });
     }
     await window.drain();
-    if (job.move === null) await tellHoldings(job, matches);
+    if (job.move === null) await restoreHoldings(job, matches);
     if (group.group === CATALOG_GROUP) await restoreEtcd(job, matches.state, report);
   }
 }
 
-/** Lets each holding say what the restored keys lack in the cluster. */
-async function tellHoldings({ target, progress }: MatchJob, { state, items }: Matches) {
-  async function refuses(words: Question): Promise<boolean> {
-    const replies = await target.ask(0, [words]).catch((error) => {
-      if (error instanceof BackupError) return null;
-      throw error;
-    });
-    return replies === null || replies[0] instanceof ApexError;
-  }
+/** Lets each holding bring back what the restored keys need, or report it as a gap. */
+async function restoreHoldings(job: MatchJob, { state, items }: Matches) {
   const serving = {
-    ...voiceOf(progress),
-    refuses: (words: Question) => requesting(() => refuses(words)),
+    ...voiceOf(job.progress),
+    takesAll: (job.database ?? 0) === 0 && /^\*+$/.test(latin1(job.pattern)),
+    isDryRun: job.isDryRun,
+    ask: askingBy(async (words) => (await job.target.server(0).send([words]))[0]!),
+    wait: waitingOn(job.progress),
   };
   for (const { restore } of HOLDINGS) {
     if (restore.afterSomeKeys) await converse(restore.afterSomeKeys(state, items, serving));
@@ -239,12 +234,12 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   const { target, overwrites, isDryRun } = job;
   if (item.isLeased) return 'leased';
   if (item.endsAt !== null && item.endsAt <= Date.now()) return 'expired';
-  if (isTooLong(item.key)) {
-    job.progress.say(`note: ${longKeyText(item.key, item.database)}`);
-    return 'tooLong';
-  }
-  if (holdsLargePair(item)) {
-    job.progress.say(`note: ${largePairText(item.key, item.database, 'the key')}`);
+  if (isTooLong(item.key) || holdsLargePair(item)) {
+    const { key, database } = item;
+    const text = isTooLong(key)
+      ? longKeyText(key, database)
+      : largePairText(key, database, 'the key');
+    accountOf(job.progress).miss({ part: 'keys', text });
     return 'tooLong';
   }
   const found = await compare(target, item);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { until } from '../../runtime/testing/cluster.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { planAt } from '../timeline.ts';
 import { verifyArchive } from '../verify.ts';
@@ -75,16 +76,40 @@ test('a restore to a moment has the indexes as the log had left them', async () 
   expect(await found(target, 'shelf')).toBe(1);
 });
 
-test("a restore of some keys fills the cluster's indexes, and names those that it lacks", async () => {
-  const node = await LoneNode.boot();
-  await node.run(...LINES, 'FT.ALIASADD docs {a}i');
-  const [plan, progress] = [await node.backUp(), new Transcript()];
-  await node.run('FLUSHALL', LINES[0]!);
-  const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('*') };
-  await restoreMatching({ ...job, database: null, overwrites: false, isDryRun: false, move: null });
-  expect(await found(node, 'books')).toBe(1);
-  expect(progress.lines.filter((line) => line.includes('index'))).toEqual([
-    expect.stringMatching(/lacks the search index {a}i.* It was: FT.CREATE .* ON JSON/),
-    expect.stringMatching(/had an alias: FT.ALIASADD docs '?{a}i/),
-  ]);
-});
+test.each([1, 3])(
+  'the undo of a flush in %i groups declares the indexes again, and a restore of some keys names them',
+  async (groupCount) => {
+    const named = { ...USUAL_NAMED, spreadPrefixes: groupCount === 1 ? '' : 'cache:' };
+    const node = await LoneNode.boot({ groupCount, named });
+    await node.run(
+      ...LINES,
+      'FT.ALIASADD docs {a}i',
+      'FT.CREATE unused PREFIX 1 none: SCHEMA t TAG',
+    );
+    const plan = await node.backUp();
+    async function restore(pattern: string) {
+      const [progress, target] = [new Transcript(), new Target(node.client)];
+      const choices = { database: null, overwrites: false, isDryRun: false, move: null };
+      await restoreMatching({ plan, progress, target, pattern: Buffer.from(pattern), ...choices });
+      return { verdict: accountOf(progress).verdict(), said: progress.lines.join('\n') };
+    }
+    await node.run('FLUSHALL');
+    expect(await restore('{a}:*')).toEqual({
+      verdict: expect.stringContaining('search indexes (2)'),
+      said: expect.stringMatching(
+        /lacks the search index {a}i.* It was: FT.CREATE .* ON JSON.*\n.*It was: FT.ALIASADD docs/,
+      ),
+    });
+    await node.run(LINES[0]!);
+    expect((await restore('*')).verdict).toBeNull();
+    expect([
+      await found(node, 'shelf'),
+      await found(node, 'docs'),
+      await found(node, 'unused'),
+    ]).toEqual([1, 1, 0]);
+    await node.run('FLUSHALL', 'FT.CREATE books SCHEMA other TEXT');
+    expect((await restore('*')).said).toMatch(
+      /search index books: it has another one of this name/,
+    );
+  },
+);

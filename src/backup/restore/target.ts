@@ -137,6 +137,12 @@ export class Target {
 
   /** Ask it for one key at a time, because it sends its commands as one transaction. */
   reader(database: number): KeyReader {
+    const tells = { remaining: false, exact: true };
+    return new KeyReader(this.server(database), { tells, note() {} });
+  }
+
+  /** It sends each list of commands as one transaction, and returns the replies of Redis' protocol. */
+  server(database: number) {
     const send = async (commands: Commands): Promise<RespReply[]> => {
       const result = await this.replies(database, commands).catch(
         expecting('FORBIDDEN', 'TRANSACTION_TOO_LARGE'),
@@ -150,8 +156,7 @@ export class Target {
       const { code, detail } = readRefusal(textOf(reply)!);
       return isErrorCode(code) ? new BackupError(code, detail) : failureOf(command, detail);
     };
-    const tells = { remaining: false, exact: true };
-    return new KeyReader({ send, refusalOf }, { tells, note() {} });
+    return { send, refusalOf };
   }
 }
 

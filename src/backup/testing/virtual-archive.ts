@@ -6,10 +6,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { type GroupId, logIndex } from '../../base/units.ts';
 import { ENTRY_KIND, encodeEntry } from '../../core/entry.ts';
-import { ArchiveWriter } from '../archiving/archive-writer.ts';
+import { type ArchiveOptions, ArchiveWriter } from '../archiving/archive-writer.ts';
 import { GroupTail } from '../archiving/group-tail.ts';
 import { startOf } from '../archiving/start.ts';
-import { Upkeep, type UpkeepOptions } from '../archiving/upkeep.ts';
+import { Upkeep } from '../archiving/upkeep.ts';
 import { writeFull } from '../full.ts';
 import { fullName, type Mark } from '../manifest.ts';
 import { type Replica, replicaAt } from '../replica.ts';
@@ -72,14 +72,11 @@ export class VirtualCluster {
     }
   }
 
-  async follow(options: UpkeepOptions, place = this.#place): Promise<Archiver> {
+  async follow(options: ArchiveOptions, place = this.#place): Promise<Archiver> {
     const [cluster, groups] = [this.#cluster, this.#replicas.length];
     const position = async (group: number) => this.position(group);
     const start = await startOf(place, { cluster, groups, position });
-    const [writer, progress] = [
-      new ArchiveWriter(start, cluster, options.intervalMs),
-      new Transcript(),
-    ];
+    const [writer, progress] = [new ArchiveWriter(start, cluster, options), new Transcript()];
     const upkeep = new Upkeep(writer, options, progress);
     const tails = start.groups.map(
       ({ first: _, gaps: __, ...mark }) =>

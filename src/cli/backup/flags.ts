@@ -83,7 +83,7 @@ export function msOf(flag: string, { ms, assumedZone }: Moment, progress: Progre
   return ms;
 }
 
-export function spanOption(flags: string, description: string, usual: string): Option {
+export function spanOption(flags: string, description: string, usual?: string): Option {
   const parse = (text: string): number => {
     const ms = parseDuration(text);
     if (ms !== null && ms >= 100) return ms;
@@ -91,7 +91,8 @@ export function spanOption(flags: string, description: string, usual: string): O
       'Expected a duration such as 5s, 30m, 12h or 7d, at least 100ms.',
     );
   };
-  return new Option(flags, description).argParser(parse).default(parse(usual), usual);
+  const option = new Option(flags, description).argParser(parse);
+  return usual === undefined ? option : option.default(parse(usual), usual);
 }
 
 /** The only archive that passes all `preferences`. One that none would pass is ignored. */
@@ -116,11 +117,11 @@ export async function freeName({ place, file }: Location, usual: string, isForce
   throw new BackupError('BAD_PLACE', `${place.pathOf(file)} exists; --force replaces it`);
 }
 
-/** The backup that a new one would replace. Null: there is none that this command can read. */
+/** The backup that a new one would replace. Null: there is none, or it is damaged. */
 export async function replacedIn(
   { place, file }: Location,
   progress: Progress,
-): Promise<FullManifest | null> {
+): Promise<FullManifest | 'unread' | null> {
   const old = file === null ? undefined : (await place.list(file)).find((it) => it.name === file);
   if (old === undefined) return null;
   try {
@@ -128,9 +129,9 @@ export async function replacedIn(
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     if (error.code === 'BACKUP_DAMAGED') return null;
-    const effect = 'the file is replaced without a check that the new one has lost no keys';
+    const effect = 'the old file cannot be compared, so any backup with keys replaces it';
     progress.say(escapeControls(`warning: ${effect}: ${error.detail}`));
-    return null;
+    return 'unread';
   }
 }
 

@@ -1,6 +1,6 @@
 /** What a copy lacks of its source. src/transfer/account.ts turns all gaps of a run into its exit status. */
 
-/** The parts of a source that no feature holds, by the names that messages give them. */
+/** The parts of a source that no feature holds, by the names that messages give them. The last two are those of an archive. */
 export const COMMON_PARTS = [
   'masters',
   'databases',
@@ -9,6 +9,8 @@ export const COMMON_PARTS = [
   'module data',
   'users',
   'settings',
+  'moments',
+  'cold files',
 ] as const;
 
 export type CommonPart = (typeof COMMON_PARTS)[number];
@@ -26,3 +28,7 @@ export interface Gap {
   /** Whether the user has given a flag that names exactly this gap, such as --skip-module-data. */
   readonly isAccepted?: boolean;
 }
+
+/** Returns the field of INFO that counts a holding, such as `apex_count_etcd_keys`. */
+export const countFieldOf = ({ name }: { readonly name: string }): string =>
+  `apex_count_${name.replace("'s", '').replaceAll(' ', '_')}`;

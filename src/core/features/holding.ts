@@ -5,6 +5,7 @@
  * Every path is a required member. So a new holding does not compile until it takes each path, or
  * says with null that the path leaves it out. A backup needs no member, because it copies whole stores.
  */
+import { equalBytes } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { ExitStatus } from '../../base/exit.ts';
 import type { Job } from '../budget/job.ts';
@@ -70,8 +71,12 @@ export interface KeyName {
 }
 
 export interface ServingTarget extends Voice {
-  /** Runs a command in database 0, and returns whether the cluster has replied to it with an error. */
-  refuses(words: Question): Talk<boolean>;
+  /** Whether the restore takes all keys of database 0, as the undo of a flush does. */
+  readonly takesAll: boolean;
+  readonly isDryRun: boolean;
+  /** Runs a command in database 0. */
+  readonly ask: Ask;
+  readonly wait: Wait;
 }
 
 export interface Restorer {
@@ -235,8 +240,17 @@ export interface SpooledGroup {
   catalog(): Iterable<RecordView>;
 }
 
+/** Returns the value of a record of the group's catalog, or null. */
+export function recordIn(group: SpooledGroup, name: Uint8Array): Uint8Array | null {
+  for (const { bytes, keyAt, keyBytes, valueAt, valueBytes } of group.catalog()) {
+    if (equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), name))
+      return bytes.subarray(valueAt, valueAt + valueBytes);
+  }
+  return null;
+}
+
 export interface RdbTarget extends Voice {
-  /** Tells the user of an item that the file lacks, or that a server cannot read. */
+  /** Lists an item that the file lacks, or that a server cannot read, as a gap of the holding. */
   list(name: string, kind: string, reason: string): void;
   library(source: Uint8Array): Job;
 }
@@ -249,17 +263,17 @@ export interface RdbPath {
   additions?(group: SpooledGroup): Addition[];
 }
 
-export interface LinesTarget extends Voice {
-  /** Why the file can hold nothing but keys, or null. */
-  readonly whyOnlyKeys: string | null;
+export interface LinesTarget {
   /** Writes a line for each list of words, with that list as its only field. */
   write(field: string, lines: readonly (readonly Uint8Array[])[]): Talk;
 }
 
-/** An export to JSON lines or CSV. One of only some keys of database 0 calls only `additions`. */
+/** An export to JSON lines. One of only some keys of database 0 calls only `additions`. */
 export interface LinesPath {
-  write?(source: Server, file: LinesTarget): Talk;
-  additions?(source: Server, wants: (name: KeyName) => boolean): Talk<Addition[]>;
+  /** Returns false if the user may not read the holding. */
+  write?(source: Server, file: LinesTarget): Talk<boolean>;
+  /** Returns null if the user may not read them. */
+  additions?(source: Server, wants: (name: KeyName) => boolean): Talk<Addition[] | null>;
 }
 
 // A comparison of two clusters

@@ -1,7 +1,9 @@
 /** What Redis' INFO and its relatives report about this node. */
 
+import { HOLDINGS } from '../../core/apply/features.ts';
 import { cacheOf } from '../../core/features/eviction/eviction.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
+import { countFieldOf } from '../../core/features/gap.ts';
 import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import type { ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -29,6 +31,16 @@ function incompletenessAt({ groups, routes }: AdminView): string | null {
   return found ?? (stores.length > 0 && stores.length === routes.length ? 'no' : null);
 }
 
+/** A node that lacks a group can tell only that a holding is not empty. */
+function holdingsAt({ groups, routes }: AdminView): Record<string, number> {
+  const stores = groups.map(({ store }) => store).filter(({ settings }) => settings !== null);
+  const counts = HOLDINGS.filter(({ isData }) => isData).map(
+    (it) => [countFieldOf(it), stores.reduce((sum, store) => it.count(store, sum), 0)] as const,
+  );
+  const hasAll = stores.length > 0 && stores.length === routes.length;
+  return Object.fromEntries(counts.filter(([, count]) => hasAll || count > 0));
+}
+
 export function serverStatus(node: AdminView): ServerStatus {
   const { config, connections, groups, routes } = node;
   const { outage } = connections;
@@ -46,6 +58,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     isCutOff: isCutOff(node),
     leaderSilenceMs: node.leaderContactAt === null ? null : node.now - node.leaderContactAt,
     incompleteness: () => incompletenessAt(node),
+    holdings: () => holdingsAt(node),
     memberLevels: () => memberLevels(node),
     arePeersProtected: () => node.ports.access.arePeersProtected(),
     process: () => node.ports.processFacts?.() ?? null,

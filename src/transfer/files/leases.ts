@@ -2,7 +2,9 @@
 
 import { escapePattern } from '../../core/access/rights.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import type { Gap } from '../../core/features/gap.ts';
 import type { ReadGrant } from '../../ports/reader.ts';
+import { printable } from '../../terminal/quoting.ts';
 import { askAboutKeys, type Server, scannedKeys, valuesOf } from '../pages.ts';
 import { Scope } from './scopes.ts';
 
@@ -17,6 +19,16 @@ export interface Search {
   readonly db: number;
   readonly scope: Scope;
 }
+
+const NAME_BYTES_SHOWN = 100;
+
+export const nameOf = (key: Uint8Array): string => printable(key.subarray(0, NAME_BYTES_SHOWN));
+
+/** The gap of a lease, or of a key that is attached to one. */
+export const leasedGap = (key: Uint8Array, database: number): Gap => ({
+  part: 'leased keys',
+  text: `skipped the leased key ${nameOf(key)} in database ${database}: an import would keep it for ever`,
+});
 
 /** The attached keys that may be in the scope, with one character for each byte. */
 export async function attachedKeys(search: Search): Promise<Set<string>> {

@@ -38,11 +38,14 @@ export async function withScratch(path: string, use: (scratch: FileHandle) => Pr
   }
 }
 
-/** `-` is standard output. `check` reads a regular file before it gets its name, and may throw. */
+/**
+ * `-` is standard output. `check` reads a regular file before it gets its name, and may throw. It is
+ * told whether that would replace a file with content.
+ */
 export async function withOutput(
   path: string,
   fill: (write: Write) => Promise<void>,
-  check?: (written: FileHandle) => Promise<void>,
+  check?: (written: FileHandle, isReplacing: boolean) => Promise<void>,
 ) {
   if (path === '-') return await fill(writeStdout);
   const fail = failing(path);
@@ -64,7 +67,7 @@ export async function withOutput(
   try {
     await writing(handle);
     await handle.sync().catch(fail);
-    await check?.(handle);
+    await check?.(handle, ((await stat(target).catch(() => null))?.size ?? 0) > 0);
     await rename(partial, target).catch(fail);
   } finally {
     for (const name of SIGNALS) process.off(name, stop);

@@ -164,7 +164,7 @@ test('CSV names the collections that it leaves out', async () => {
   ]);
   expect(await kv('export some.csv --delimiter semicolon')).toEqual({
     exit: 1,
-    text: expect.stringMatching(/skipped the set tags.*jsonl.*exported 1 key, skipped 1/s),
+    text: expect.stringMatching(/skipped the set tags.*jsonl.*exported 1 key\n.*keys \(1\)/s),
   });
   expect(linesOf('some.csv')[1]).toBe("0;a;'007;;");
 });
@@ -192,15 +192,43 @@ test('an export has only the keys that match, and that its user may read', async
       .map((line) => JSON.parse(line).key)
       .sort();
   };
-  expect(await keysOf('', 'narrow')).toEqual(['a1', 'ab2', 'one']);
-  expect(await keysOf('--match *2', 'narrow')).toEqual(['ab2']);
+  const whole = await keysOf('', 'admin');
+  expect(await kv('export some.jsonl', 'narrow')).toEqual({
+    exit: 1,
+    text: expect.stringMatching(/not read all .* database 0.*stays as it was.*missing keys\n$/s),
+  });
+  expect(linesOf('some.jsonl')).toHaveLength(whole.length);
+  expect(await keysOf('--prefix a', 'narrow')).toEqual(['a1', 'ab2']);
+  expect(await keysOf('--allow-missing keys', 'narrow')).toEqual(['a1', 'ab2', 'one']);
+  expect(await keysOf('--match *2 --allow-missing keys', 'narrow')).toEqual(['ab2']);
   expect(await keysOf('--prefix x*', 'admin')).toEqual(['x*']);
   expect(await kv('export none.jsonl --prefix w', 'narrow')).toMatchObject({ exit: 7 });
   expect(readdirSync(stage.directory).filter((name) => name.startsWith('none'))).toEqual([]);
   expect(await kv('import some.jsonl', 'narrow')).toMatchObject({ exit: 7 });
 });
 
-test('an export leaves out leases and their keys, and says so', async () => {
+test('what a file cannot hold is a gap, also for a user who may not list it', async () => {
+  await stage.run('ACL', 'SETUSER', 'reader', 'on', '~*', '+@read');
+  await client.call(['XADD', 'x', 'IDMP', 'producer', 'message', '*', 'f', 'v']);
+  expect((await kv('export gaps.jsonl')).text).toMatch(/key x in database 0 lacks the messages/);
+  await client.call(['FLUSHALL']);
+  expect((await kv('export gaps.jsonl', 'reader')).exit).toBe(0);
+  await client.call(['INDEX', 'ADD', 'user:']);
+  await client.call(['FT.CREATE', 'books', 'SCHEMA', 't', 'TAG']);
+  for (const [name, parts] of [
+    ['gaps.jsonl', 'indexes'],
+    ['gaps.csv', 'indexes,search-indexes'],
+  ]) {
+    for (const user of ['admin', 'reader']) {
+      const { exit, text } = await kv(`export ${name}`, user);
+      expect([exit, /--allow-missing (.*)/.exec(text)?.[1]]).toEqual([1, parts]);
+      expect((await kv(`export ${name} --allow-missing ${parts}`, user)).exit).toBe(0);
+    }
+  }
+  await client.call(['INDEX', 'REMOVE', 'user:']);
+});
+
+test('leases and their keys are a gap of an export', async () => {
   const token = (await client.call(['LEASE', 'GRANT', 'web/lease', 600_000])) as number;
   await client.callAll([
     ['LEASE', 'ATTACH', 'web/lease', token, 3, 'web/up', 'web/left', 'secret'],
@@ -209,13 +237,18 @@ test('an export leaves out leases and their keys, and says so', async () => {
   await client.put('web/left', 'without the lease');
   await stage.run('ACL', 'SETUSER', 'web', 'on', '~web/*', '+@read');
   for (const [flags, user, count] of [
-    ['', 'admin', 'are 3'],
-    ['', 'web', 'are 2'],
-    [' --match web/???t', 'admin', null],
-    [' --match web/*[pt]', 'admin', 'is 1'],
+    ['', 'admin', 3],
+    [' --prefix web/', 'web', 2],
+    [' --match web/???t', 'admin', 0],
+    [' --match web/*[pt]', 'admin', 1],
   ] as const) {
     const { exit, text } = await kv(`export web.jsonl${flags}`, user);
-    expect([exit, /left out; there (.*)/.exec(text)?.[1] ?? null]).toEqual([0, count]);
+    expect([exit, text.split('skipped the leased key').length - 1]).toEqual([
+      Math.sign(count),
+      count,
+    ]);
+    const accepted = await kv(`export web.jsonl${flags} --allow-missing leased-keys`, user);
+    expect(accepted.exit).toBe(0);
     expect(linesOf('web.jsonl').map((line) => JSON.parse(line).key)).toEqual(['web/left']);
   }
   const web = new ApexClient([stage.address(1)], clientOptionsOf(await stage.access('web')));

@@ -7,18 +7,19 @@ import { accessErrorOf } from '../../client/resp-login.ts';
 import { typeName } from '../../core/apply/data-types.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import type { Addition, KeyName, LinesPath } from '../../core/features/holding.ts';
+import type { Holding, KeyName, LinesTarget } from '../../core/features/holding.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { ReadGrant } from '../../ports/reader.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
-import { printable } from '../../terminal/quoting.ts';
+import { type Account, accountOf } from '../account.ts';
 import { Additions, partsAround } from '../additions.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
-import { type Carriers, carriersIn, leftOutText } from '../holdings.ts';
+import { hasAny } from '../inventory.ts';
 import { KeyChanged, type Server } from '../pages.ts';
 import type { Part } from '../parts.ts';
+import { apartText, carriageOf, PATHS } from '../paths.ts';
 import {
   CHANGED,
   type Expiry,
@@ -27,18 +28,16 @@ import {
   type LargeKey,
   type Skipped,
 } from '../reader.ts';
+import { databasesIn } from '../redis/survey.ts';
 import { findShortfall } from '../safety/counts.ts';
 import { reportShortfall } from '../safety/second-check.ts';
-import { converse, requesting, serverOf, voiceOf } from '../talk.ts';
+import { converse, requesting, serverOf } from '../talk.ts';
 import type { CsvWriter } from './csv.ts';
 import { jsonLine, wordsLine } from './json-writer.ts';
-import { attachedKeys } from './leases.ts';
+import { attachedKeys, leasedGap, nameOf } from './leases.ts';
 import type { Write } from './output-file.ts';
 import type { KeyRecord } from './records.ts';
 import { readableOf, Scope } from './scopes.ts';
-
-const SKIPPED_SHOWN_MAX = 20;
-const NAME_BYTES_SHOWN = 100;
 
 export interface Selection {
   /** The database to export, or null for all databases. */
@@ -48,9 +47,9 @@ export interface Selection {
 
 export class FileExport {
   exported = 0;
-  skipped = 0;
-  /** The number of leases and attached keys left out, because an import would make them last for ever. */
-  leased = 0;
+  /** The number of keys that were read and left out. */
+  #skipped = 0;
+  readonly #account: Account;
   readonly #connection: ClusterConnection;
   readonly #progress: Progress;
   /** The writer of CSV, or null if the format is JSON lines. */
@@ -59,55 +58,69 @@ export class FileExport {
   readonly #reader: KeyReader;
   /** The number of keys to export, or 0 if it is unknown. */
   #total = 0;
-  #additions = new Additions([]);
+  readonly #additions = new Additions([]);
 
   constructor(connection: ClusterConnection, csv: CsvWriter | null, progress: Progress) {
     this.#connection = connection;
     this.#csv = csv;
+    this.#account = accountOf(progress);
     this.#progress = progress;
     const reason = csv && 'CSV holds only strings; use --format jsonl';
-    this.#server = { send: (commands) => connection.send(commands), refusalOf };
+    const lacks = (key: Uint8Array, what: string): void => {
+      const text = `the key ${nameOf(key)} in database ${connection.database} lacks ${what}`;
+      this.#account.miss({ part: 'keys', text });
+    };
+    this.#server = { send: (commands) => connection.send(commands), refusalOf, lacks };
     this.#reader = new KeyReader(this.#server, {
       tells: { remaining: false, exact: true },
       whyNoCollections: reason,
-      note: (text) => progress.say(`note: ${text}`),
+      note: (text) => this.#account.miss({ part: 'keys', text, count: null }),
     });
   }
 
   async run(selection: Selection, write: Write): Promise<void> {
-    const carriers: Carriers<() => Promise<void>> = {
-      settings: 'left-out',
-      users: 'left-out',
-      holding: ({ lines }) => {
-        if (lines?.write === undefined) return lines?.additions ? 'with-keys' : 'left-out';
-        return () => this.#writeHolding(lines, selection, write);
-      },
-      keys: () => this.#writeKeys(selection, write),
-      leases: 'left-out',
-    };
-    for (const carry of carriersIn(carriers)) await carry();
-    const takesAll = selection.db === null && latin1(selection.pattern) === '*';
-    if (takesAll) this.#progress.say(leftOutText('the file', carriers));
+    const path = this.#csv === null ? PATHS.lines : PATHS.csv;
+    const takesAll = selection.db === null && /^\*+$/.test(latin1(selection.pattern));
+    for (const holding of HOLDINGS) {
+      const carriage = carriageOf(path, holding);
+      if (carriage === 'carried') await this.#carry(holding, selection, write);
+      else if (carriage === 'gap' && takesAll)
+        await this.#missAny(holding, 'the format cannot hold them');
+    }
+    await this.#writeKeys(selection, write);
+    if (takesAll) this.#progress.say(apartText(path));
   }
 
-  /** An export of only some keys has no holdings. */
-  async #writeHolding(path: LinesPath, { db, pattern }: Selection, write: Write): Promise<void> {
-    if ((db ?? 0) !== 0 || latin1(pattern) !== '*') return;
-    const talk = path.write!(serverOf(this.#connection), {
-      ...voiceOf(this.#progress),
-      whyOnlyKeys: this.#csv && 'CSV holds only strings',
+  /** Writes a holding, or reads what it adds to the selected keys. An export of only some keys has no declarations. */
+  async #carry(holding: Holding, { db, pattern }: Selection, write: Write): Promise<void> {
+    const [{ write: writeAll, additions }, server] = [holding.lines!, serverOf(this.#connection)];
+    const file: LinesTarget = {
       write: (field, lines) =>
         requesting(async () => {
           if (lines.length > 0) await write(lines.map((it) => wordsLine(field, it)).join(''));
         }),
-    });
-    await converse(talk);
+    };
+    const glob = new Glob(pattern);
+    const wants = ({ database, key }: KeyName): boolean =>
+      (db ?? database) === database && glob.matches(key, 0, key.length);
+    const isWanted = (db ?? 0) === 0 && /^\*+$/.test(latin1(pattern));
+    const isWritten = !writeAll || !isWanted || (await converse(writeAll(server, file)));
+    const added = additions ? await converse(additions(server, wants)) : [];
+    this.#additions.add(added ?? []);
+    if (!isWritten || added === null) await this.#missAny(holding, 'this user may not read them');
+  }
+
+  async #missAny(holding: Holding, reason: string): Promise<void> {
+    const has = await hasAny(this.#connection, holding);
+    if (has === false) return;
+    const which = has ? '' : ', if the cluster has any';
+    const text = `${holding.name} are left out${which}, because ${reason}`;
+    this.#account.miss({ part: holding, text, count: null });
   }
 
   async #writeKeys(selection: Selection, write: Write): Promise<void> {
     const connection = this.#connection;
     const readable = await readableOf(connection);
-    if (this.#csv === null) this.#additions = await this.#readAdditions(selection);
     for (const [db, scope] of await this.#scopes(selection, readable)) {
       connection.database = db;
       const attached = await attachedKeys({ server: this.#server, readable, db, scope });
@@ -126,18 +139,6 @@ export class FileExport {
     }
   }
 
-  /** Reads what the holdings add to the selected keys at present. */
-  async #readAdditions({ db, pattern }: Selection): Promise<Additions> {
-    const [all, glob] = [[] as Addition[][], new Glob(pattern)];
-    const wants = ({ database, key }: KeyName): boolean =>
-      (db ?? database) === database && glob.matches(key, 0, key.length);
-    for (const { lines } of HOLDINGS) {
-      if (lines?.additions)
-        all.push(await converse(lines.additions(serverOf(this.#connection), wants)));
-    }
-    return new Additions(all.flat());
-  }
-
   #withAdditions(db: number, item: Item): Item {
     const [before, after] = partsAround(this.#additions.take(db, item.key, item.parts[0]!.type));
     return { ...item, parts: [...before, ...item.parts, ...after] };
@@ -148,7 +149,7 @@ export class FileExport {
     const [db, before] = [this.#connection.database, this.#read];
     const isWanted = (key: Uint8Array): boolean => {
       const isAttached = attached.size > 0 && attached.has(latin1(key));
-      if (isAttached) this.leased++;
+      if (isAttached) this.#skip({ key, type: 'lease', reason: '' });
       return !isAttached;
     };
     for await (const { items, large, skipped } of scope.batches(this.#reader, isWanted)) {
@@ -163,7 +164,7 @@ export class FileExport {
   }
 
   get #read(): number {
-    return this.exported + this.skipped + this.leased;
+    return this.exported + this.#skipped;
   }
 
   async #scopes({ db, pattern }: Selection, readable: readonly ReadGrant[]) {
@@ -173,10 +174,14 @@ export class FileExport {
     const scopes = new Map(all.filter(([, scope]) => !scope.isEmpty));
     if (scopes.size === 0)
       throw new AccessError('FORBIDDEN', 'the user may read none of these keys');
-    if (all.some(([, scope]) => !scope.isWhole)) {
-      this.#progress.say(
-        'note: only the keys that this user may read are exported, and their count is not checked',
-      );
+    const partial = all.filter(([, scope]) => !scope.isWhole).map(([each]) => each);
+    if (partial.length > 0) {
+      const [info] = await connection.send([['INFO', 'keyspace']]);
+      const used = databasesIn(info!).map(({ index }) => index);
+      for (const each of partial.filter((it) => info!.kind === '-' || used.includes(it))) {
+        const text = `this user may not read all of the wanted keys in database ${each}. Name its keys with --prefix and --db`;
+        this.#account.miss({ part: 'keys', text, count: null });
+      }
     } else if (Buffer.from(pattern).toString() === '*') {
       for (const each of wanted) {
         connection.database = each;
@@ -219,9 +224,8 @@ export class FileExport {
     await write(jsonLine({ ...about, part: last, expiresAt: timeOf(expiry), end: 'last' }));
     this.exported++;
     if (type === 'list' && elements !== length) {
-      this.#progress.say(
-        `note: the list ${nameOf(key)} ${CHANGED}; elements may be missing or repeated`,
-      );
+      const text = `the list ${nameOf(key)} ${CHANGED}; elements may be missing or repeated`;
+      this.#account.miss({ part: 'keys', text });
     }
   }
 
@@ -232,16 +236,12 @@ export class FileExport {
   }
 
   #skip({ key, type, reason }: Skipped): void {
-    if (type === 'lease') this.leased++;
-    if (type === 'lease' || ++this.skipped > SKIPPED_SHOWN_MAX) return;
     const { database } = this.#connection;
-    this.#progress.say(
-      `skipped the ${typeName(type)} ${nameOf(key)} in database ${database}: ${reason}`,
-    );
+    const text = `skipped the ${typeName(type)} ${nameOf(key)} in database ${database}: ${reason}`;
+    this.#account.miss(type === 'lease' ? leasedGap(key, database) : { part: 'keys', text });
+    this.#skipped++;
   }
 }
-
-const nameOf = (key: Uint8Array): string => printable(key.subarray(0, NAME_BYTES_SHOWN));
 
 type Exported = Pick<Item, 'key' | 'parts'> & { readonly expiry: Pick<Expiry, 'at'> | null };
 

@@ -9,8 +9,7 @@ import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
 import { kv } from '../../cli/testing/file-commands.ts';
 import { moduleIdOf } from '../../core/rdb/modules.ts';
 
-const LEFT_OUT =
-  "note: the file leaves out settings, users, indexes, search indexes, loaded scripts, etcd's keys and leases\n";
+const LEFT_OUT = 'note: the file leaves out users, settings and loaded scripts\n';
 const LIBRARY = "#!lua name=numbers\nredis.register_function('one', function() return 1 end)";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
@@ -39,10 +38,16 @@ test('every type goes out of three groups and comes back, also gzipped', async (
   const before = await dump(node.client);
   const count = Object.keys(before).length;
   await node.lease('{l}ease', '{l}eased');
+  await node.run('INDEX ADD user:');
   expect(await kv(node, 'export a.rdb')).toEqual({
+    exit: 1,
+    listed: 'user:\tindex\tleft out of database 0\n',
+    said: expect.stringMatching(/leased key {l}eased.*leased keys \(2\)/s),
+  });
+  expect((await kv(node, 'export a.rdb')).said).toContain('a.rdb stays as it was');
+  expect(await kv(node, 'export a.rdb --allow-missing leased-keys,indexes')).toMatchObject({
     exit: 0,
-    listed: '',
-    said: `${LEFT_OUT}note: leases and their keys are left out; there are 2\nexported ${count} keys\n`,
+    said: expect.stringContaining(`${LEFT_OUT}exported ${count} keys\n`),
   });
   expect((await kv(node, 'export b.rdb --db 0 --prefix l')).said).toBe('exported 3 keys\n');
   store(node, gzipSync(readFileSync(join(node.directory, 'a.rdb'))));
@@ -72,7 +77,7 @@ test('an export lists what a server cannot hold or read', async () => {
       'x\tstream\tValkey 9.1 and Redis 8.8 cannot read it\tdatabase 2',
       'seen\tBloom filter\tleft out, because the Bloom filters of Redis have another hash function\tdatabase 3\n',
     ].join('\n'),
-    said: `${LEFT_OUT}exported 2 keys; listed 4 problems\n`,
+    said: expect.stringMatching(/exported 2 keys\n.*: functions \(1\), keys \(3\)/),
   });
   expect((await kv(node, 'import a.rdb')).exit).toBe(0);
   expect(await node.run('HTTL h FIELDS 1 f7')).toEqual([-1]);

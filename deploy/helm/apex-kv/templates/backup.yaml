@@ -34,7 +34,9 @@ spec:
             - {{ required "Set backup.endpoint to the URL of the S3 server." $backup.endpoint | print "--s3-endpoint=" | quote }}
             - --nodes={{ include "apex-kv.nodes" . }}
             - --metrics=[::]:9101
+            {{- if $backup.keep }}
             - {{ print "--keep=" $backup.keep | quote }}
+            {{- end }}
             {{- if $backup.caSecret }}
             - --s3-ca=/etc/apex-kv/s3-ca.crt
             {{- end }}

@@ -7,12 +7,13 @@ import {
   type Mirrored,
   mayHaveChanged,
   type RestoreTarget,
+  recordIn,
   type Standby,
   toAll,
   type Write,
 } from '../holding.ts';
 import { type Talk, textIn } from '../talk.ts';
-import type { Declared } from './declared.ts';
+import { type Declared, INDEXES_RECORD, readDeclared } from './declared.ts';
 import { indexesOf } from './key-indexes.ts';
 
 const declaredIn = (state: StoreState): readonly Declared[] => indexesOf(state).declared;
@@ -71,7 +72,14 @@ export const RANGE_INDEXES: Holding = {
     }),
   },
   standby: { mirror: (state, standby) => (isLastGroup(state) ? mirrored(state, standby) : null) },
-  rdb: null,
+  rdb: {
+    listMissing(group, file) {
+      const { meta, settings } = group.head;
+      const record = meta.group === settings.groupCount - 1 && recordIn(group, INDEXES_RECORD);
+      for (const { database, prefix } of record ? readDeclared(record) : [])
+        file.list(file.printable(prefix), 'index', `left out of database ${database}`);
+    },
+  },
   lines: null,
   comparison: {
     form: 'listed',

@@ -214,8 +214,9 @@ export const HELD_POPS: Holding = {
       const visit = (_: Uint8Array, pop: HeldPop): void => {
         if (wants({ database: pop.database, key: viewOf(pop.key) })) pops.push(pop);
       };
-      for (let group = 0; yield* listPops(group, ask, visit); ) group++;
-      return additionsOf(pops);
+      let groups = 0;
+      while (yield* listPops(groups, ask, visit)) groups++;
+      return groups === 0 ? null : additionsOf(pops);
     },
   },
   comparison: null,

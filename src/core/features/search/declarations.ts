@@ -65,7 +65,7 @@ export function fitsRing(ring: KeyRing, declaration: Declaration): boolean {
 export const SPANS_GROUPS =
   "an index cannot span several groups. Use a cluster with one group, or one whose --spread-prefixes leave the index's keys in the home group";
 
-const isSame = (left: Declaration, right: Declaration): boolean =>
+export const isSame = (left: Declaration, right: Declaration): boolean =>
   left.length === right.length && left.every((word, at) => word === right[at]);
 
 /** Returns the commands that turn one list of declarations into another. They delete no key. */

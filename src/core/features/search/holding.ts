@@ -1,4 +1,5 @@
 /** How the tools carry search indexes and their aliases: as the commands of declarations.ts. */
+
 import { EXIT } from '../../../base/exit.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
@@ -7,17 +8,8 @@ import type { StoreState } from '../../engine/state.ts';
 import { prefixesIn } from '../../spread-prefixes.ts';
 import { CATALOG_GROUP } from '../../types.ts';
 import type { Gap } from '../gap.ts';
-import type {
-  Holding,
-  KeyName,
-  Mirrored,
-  Restorer,
-  RestoreTarget,
-  ServingTarget,
-  SpooledGroup,
-  Standby,
-  Write,
-} from '../holding.ts';
+import type { Holding, Mirrored, Restorer, RestoreTarget, Standby, Write } from '../holding.ts';
+import { recordIn } from '../holding.ts';
 import { isSameRing, type KeyRing, type Question, type Talk, type Voice } from '../talk.ts';
 import {
   awaitBuilds,
@@ -35,17 +27,15 @@ import {
   prefixesOf,
   SPANS_GROUPS,
   stalledText,
-  undeclaredText,
 } from './declarations.ts';
 import {
   commandsOfCatalog,
-  NO_INDEXES,
   readSearchCatalog,
   SEARCH_RECORD,
   type SearchCatalog,
 } from './definitions/catalog.ts';
-import { coversKey, type Definition } from './definitions/definition.ts';
 import { searchOf } from './index/search-indexes.ts';
+import { declareAgain } from './undo.ts';
 
 const catalogOf = (state: StoreState): SearchCatalog => searchOf(state).catalog;
 const declarationsOf = (state: StoreState): Declaration[] => commandsOfCatalog(catalogOf(state));
@@ -149,35 +139,6 @@ function restorer(target: RestoreTarget): Restorer {
   };
 }
 
-function coversSome(index: Definition, keys: Iterable<KeyName>): boolean {
-  for (const { database, key } of keys) {
-    if (database === 0 && coversKey(index, latin1(key))) return true;
-  }
-  return false;
-}
-
-/** A restore of some keys declares no index. It names each that covered some of them, and that the cluster lacks. */
-function* noteMissing(
-  state: StoreState,
-  keys: () => Iterable<KeyName>,
-  target: ServingTarget,
-): Talk {
-  const { printable, shellWord } = target;
-  const shellText = (words: Declaration): string =>
-    bytesOfWords(words).map(printable).map(shellWord).join(' ');
-  for (const index of catalogOf(state).indexes) {
-    const isMissing = yield* target.refuses(bytesOfWords(['FT.INFO', index.name]));
-    if (!isMissing || !coversSome(index, keys())) continue;
-    const declaration = ['FT.CREATE', ...index.words];
-    const subject = `${declarationText(declaration, printable)}, which covered these keys`;
-    target.say(`note: the cluster lacks ${subject}. It was: ${shellText(declaration)}`);
-    for (const [alias, name] of catalogOf(state).aliases) {
-      if (name !== index.name) continue;
-      target.say(`note: that index had an alias: ${shellText(['FT.ALIASADD', alias, name])}`);
-    }
-  }
-}
-
 /** Returns the standby's group for a command of `commandsBetween`, or fails if no group can hold it. */
 function groupFor(words: Declaration, standby: Pick<Standby, 'ring' | 'fail' | 'printable'>) {
   const { ring, printable } = standby;
@@ -236,21 +197,18 @@ function mirror(state: StoreState, standby: Standby): Mirrored {
   };
 }
 
-function spooledCatalogOf(group: SpooledGroup): SearchCatalog {
-  for (const { bytes, keyAt, keyBytes, valueAt, valueBytes } of group.catalog()) {
-    if (latin1(bytes.subarray(keyAt, keyAt + keyBytes)) !== latin1(SEARCH_RECORD)) continue;
-    return readSearchCatalog(bytes.subarray(valueAt, valueAt + valueBytes));
-  }
-  return NO_INDEXES;
-}
-
 export const SEARCH_DECLARATIONS: Holding = {
   name: 'search indexes',
   stage: 'before-keys',
   isData: true,
   fromRedis: ['copy', 'follow'],
   count: (state, before) => before + catalogOf(state).indexes.length,
-  restore: { reserve, whole: restorer, afterSomeKeys: noteMissing },
+  restore: {
+    reserve,
+    whole: restorer,
+    afterSomeKeys: (state, keys, target) =>
+      declareAgain(catalogOf(state), keys, target, SEARCH_DECLARATIONS),
+  },
   standby: {
     mirror,
     demandFit(state, standby) {
@@ -259,7 +217,8 @@ export const SEARCH_DECLARATIONS: Holding = {
   },
   rdb: {
     listMissing(group, file) {
-      for (const it of commandsOfCatalog(spooledCatalogOf(group))) {
+      const record = recordIn(group, SEARCH_RECORD);
+      for (const it of record === null ? [] : commandsOfCatalog(readSearchCatalog(record))) {
         const name = file.printable(latin1Bytes(it[1]!));
         file.list(name, kindOf(it), 'left out; an export as JSON lines has it');
       }
@@ -267,11 +226,9 @@ export const SEARCH_DECLARATIONS: Holding = {
   },
   lines: {
     *write({ ask }, file) {
-      const [all, reason] = [yield* listDeclarations(ask), file.whyOnlyKeys];
-      if (all === null) {
-        file.say('note: search indexes are left out, because this user may not list them');
-      } else if (reason === null) yield* file.write('search', all.map(bytesOfWords));
-      else for (const it of all) file.say(undeclaredText(it, reason, file.printable));
+      const all = yield* listDeclarations(ask);
+      if (all !== null) yield* file.write('search', all.map(bytesOfWords));
+      return all !== null;
     },
   },
   comparison: {

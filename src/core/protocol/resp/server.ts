@@ -112,6 +112,8 @@ export interface ServerStatus {
   readonly leaderSilenceMs: number | null;
   /** Why a copy of the databases would lack keys, or `no`. Null: this node lacks a group, and cannot tell. */
   readonly incompleteness: () => string | null;
+  /** The counts of the holdings that are data, by their fields of INFO. It has none that this node cannot tell. */
+  readonly holdings: () => Readonly<Record<string, number>>;
   /** The highest feature level that each member knows. Null: this node cannot tell. */
   readonly memberLevels: () => readonly (readonly [member: number, level: number | null])[];
   /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
@@ -182,6 +184,7 @@ export const NO_SERVER: Server = {
     isLoading: true,
     isCutOff: true,
     leaderSilenceMs: null,
+    holdings: () => ({}),
     incompleteness: () => null,
     memberLevels: () => [],
     arePeersProtected: () => true,

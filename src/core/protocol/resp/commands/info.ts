@@ -114,6 +114,7 @@ function sectionsOf(
       aof_enabled: 1,
       ...Persistence,
       ...(incomplete !== null && { apex_incomplete: incomplete }),
+      ...status.holdings(),
     },
     Stats: statsOf(status, counts),
     Replication: replicationFields(server),

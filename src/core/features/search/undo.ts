@@ -1,0 +1,67 @@
+/**
+ * The search indexes of a restore into a cluster that serves. A flush drops all indexes, so a restore of
+ * all keys declares them again. After a restore of some keys, a missing index is a gap instead, because
+ * somebody may have dropped it on purpose. No restore replaces an index of the cluster.
+ */
+import { latin1 } from '../../commands/arguments.ts';
+import type { SourcePart } from '../gap.ts';
+import type { KeyName, ServingTarget } from '../holding.ts';
+import type { Talk } from '../talk.ts';
+import {
+  awaitBuilds,
+  bytesOfWords,
+  type Declaration,
+  declarationText,
+  isAlias,
+  isSame,
+  listDeclarations,
+} from './declarations.ts';
+import { commandsOfCatalog, type SearchCatalog } from './definitions/catalog.ts';
+import { coversKey, type Definition } from './definitions/definition.ts';
+
+function coversSome(index: Definition, keys: Iterable<KeyName>): boolean {
+  for (const { database, key } of keys) {
+    if (database === 0 && coversKey(index, latin1(key))) return true;
+  }
+  return false;
+}
+
+/** `catalog` is that of the restored moment, and `keys` are the keys that the restore has taken from it. */
+export function* declareAgain(
+  catalog: SearchCatalog,
+  keys: () => Iterable<KeyName>,
+  target: ServingTarget,
+  part: SourcePart,
+): Talk {
+  const { printable, shellWord, takesAll } = target;
+  const wanted = catalog.indexes.filter((it) => takesAll || coversSome(it, keys()));
+  const held = takesAll && wanted.length > 0 ? yield* listDeclarations(target.ask) : null;
+  for (const it of commandsOfCatalog(catalog)) {
+    if (!wanted.some(({ name }) => name === it[isAlias(it) ? 2 : 1])) continue;
+    const own = held?.find(([, name]) => name === it[1]);
+    const differs = own !== undefined && !isSame(own, it);
+    const cause = differs ? 'it has another one of this name' : yield* whyMissing(it, target);
+    if (cause === null) continue;
+    const command = bytesOfWords(it).map(printable).map(shellWord).join(' ');
+    const text = `the cluster lacks ${declarationText(it, printable)}: ${cause}. It was: ${command}`;
+    target.miss({ part, text });
+  }
+}
+
+/** Returns why the cluster lacks the declaration in the end, or null. It waits until a new index is built. */
+function* whyMissing(it: Declaration, target: ServingTarget): Talk<string | null> {
+  const found = yield* target.ask(bytesOfWords(['FT.INFO', it[1]!]));
+  if (found.kind !== '-') return null;
+  if (!target.takesAll) return `FT.INFO says ${target.printable(found.value!)}`;
+  const name = declarationText(it, target.printable);
+  if (target.isDryRun) {
+    target.say(`would declare ${name}`);
+    return null;
+  }
+  const reply = yield* target.ask(bytesOfWords(it));
+  if (reply.kind === '-') return target.printable(reply.value!);
+  const stalled = yield* awaitBuilds(isAlias(it) ? [] : [it[1]!], target.ask, target.wait);
+  if (stalled.length > 0) return 'it is built only in part, because the quota is full';
+  target.say(`declared ${name}`);
+  return null;
+}

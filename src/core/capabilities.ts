@@ -196,6 +196,8 @@ const FIRST_LEVELS = {
   fullerScripts: 8,
   /** The raise to this level sets `outage-reply` to `loading`, as a new cluster has it. */
   loadingAfterRaise: 8,
+  /** The home group may hold all of `maxmemory`, as a single group does. */
+  homeMaxmemory: 8,
   /** JSON.MERGE, JSON.MSET, and indexes beyond the ends of a JSON array act as in Redis. */
   jsonAsInRedis: 8,
   /** A restore or a standby takes whatever its source has accepted, also with search indexes, and starts without held pops. A standby can remove one of etcd's leases. */

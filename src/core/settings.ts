@@ -71,6 +71,7 @@ import { SETTING_ROWS } from './setting-table.ts';
 import {
   type Configuration,
   type Durability,
+  HOME_GROUP,
   SESSION_RESULT_BYTES_MAX,
   type Settings,
 } from './types.ts';
@@ -238,9 +239,16 @@ export function checkQuota(quotaBytes: number): Failure | null {
   return badSetting(`a quota of ${quotaBytes} bytes is more than 16GiB, the capacity of a group`);
 }
 
-/** A group's part of `maxmemory`. Of several groups, the first has no keys. */
-export const maxMemoryShare = ({ named, groupCount }: Settings): number =>
+/** Of several groups, the first has no keys. */
+const equalShare = ({ named, groupCount }: Settings): number =>
   Math.ceil(named.maxmemory / Math.max(1, groupCount - 1));
+
+/** A group's part of `maxmemory`. The keys of the home group cannot spread, so more groups must not shrink it. */
+export function maxMemoryShare(settings: Settings, group: number): number {
+  const { named, featureLevel } = settings;
+  const isHome = group === HOME_GROUP && named.spreadPrefixes !== '';
+  return isHome && featureLevel >= SINCE.homeMaxmemory ? named.maxmemory : equalShare(settings);
+}
 
 /** Returns a failure if the changes ask for a `maxmemory` above the quota of all groups, or null. */
 export function checkMaxMemory(
@@ -249,7 +257,7 @@ export function checkMaxMemory(
 ): Failure | null {
   if (!changes.some(({ name }) => name === 'maxmemory')) return null;
   const after = changeSettings(settings, changes);
-  if (maxMemoryShare(after) <= after.quotaBytes) return null;
+  if (equalShare(after) <= after.quotaBytes) return null;
   return badSetting("maxmemory is more than the cluster's quota. Raise that first");
 }
 

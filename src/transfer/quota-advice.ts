@@ -9,6 +9,7 @@ import { exactSizeText } from '../base/quantities.ts';
 import { type Access, AccessError } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { DATA_GROUPS_MAX } from '../core/placement/record.ts';
+import { keyRing, type Ring } from '../core/router/ring.ts';
 import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../core/settings.ts';
 import { withTarget } from '../terminal/advice.ts';
 import { sizeText } from '../terminal/progress.ts';
@@ -16,7 +17,7 @@ import { shellWord } from '../terminal/quoting.ts';
 import { exceedsDefaultQuota } from './carried-settings.ts';
 import { ClusterConnection } from './connection.ts';
 import { TransferFailure } from './failure.ts';
-import { fieldOf, infoIn } from './redis/survey.ts';
+import { fieldOf, type Info, infoIn } from './redis/survey.ts';
 
 const MIB = 1024 * 1024;
 
@@ -30,8 +31,8 @@ export interface TargetQuota {
   readonly usedBytes: number;
   /** The limit of all those groups together, or 0. */
   readonly maxmemory: number;
-  /** Missing or empty: the cluster has no home group. */
-  readonly spreadPrefixes?: string;
+  /** Where the cluster puts keys, what its INFO says, and whether it follows a source. */
+  readonly state?: { readonly ring: Ring; readonly info: Info; readonly isFollowing: boolean };
 }
 
 /** The cluster's quota, a sentence on why it is unknown, or null if the user has named no cluster. */
@@ -47,16 +48,20 @@ export async function quotaAt(
   const connection = new ClusterConnection(to, timeoutMs, access);
   try {
     await connection.open('--to');
-    const [setting, reply] = await connection.send([
-      ['CONFIG', 'GET', 'quota', 'spread-prefixes'],
+    const [setting, reply, status] = await connection.send([
+      ['CONFIG', 'GET', 'quota'],
       ['INFO'],
+      ['FOLLOW', 'STATUS', '0'],
     ]);
     const [quota, info] = [Number(fieldOf(setting!, 'quota')), infoIn(reply!)];
     const groups = Number(info.get('apex_quota')) / quota;
     if (!Number.isInteger(groups)) return `the quota of ${name}: only an admin may read it`;
     const [usedBytes, maxmemory] = [Number(info.get('used_memory')), Number(info.get('maxmemory'))];
-    const spreadPrefixes = groups > 1 ? (fieldOf(setting!, 'spread-prefixes') ?? '') : '';
-    return { name, quota, groups, usedBytes, maxmemory, spreadPrefixes };
+    const field = (key: string): string => fieldOf(status!, key) ?? '';
+    const rules = { tagPatterns: field('tagPatterns'), spreadPrefixes: field('spreadPrefixes') };
+    const ring = keyRing(groups > 1 ? groups + 1 : 1, rules);
+    const state = { ring, info, isFollowing: field('phase') === 'following' };
+    return { name, quota, groups, usedBytes, maxmemory, state };
   } catch (error) {
     if (!(error instanceof TransferFailure || error instanceof AccessError)) throw error;
     return `the quota of ${name}: ${error.message}`;
@@ -82,18 +87,13 @@ export interface QuotaAdvice {
 
 export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
   if (known === null || typeof known === 'string') return forNewCluster(need);
-  const { name, quota, spreadPrefixes = '' } = known;
+  const { name, quota } = known;
   const groups = need.isOneGroup ? 1 : known.groups;
   const usedBytes = need.isOneGroup && known.groups > 1 ? 0 : known.usedBytes;
   const totalBytes = Math.max(need.limitBytes, need.keyBytes + usedBytes);
   const has = `${name} has a quota of ${exactSizeText(quota)}${groups > 1 ? ` in each of ${groups} groups` : ''}`;
-  const hasHome = groups > 1 && spreadPrefixes !== '';
-  const ifFits = (each: number): string =>
-    hasHome && totalBytes > each
-      ? `, but only if the keys that do not start with ${spreadPrefixes} fit into one group`
-      : '';
   if (totalBytes <= quota * groups)
-    return { text: `${has}, which is enough${ifFits(quota)}`, totalBytes: quota * groups };
+    return { text: `${has}, which is enough`, totalBytes: quota * groups };
   const wanted = inMib(totalBytes / groups) * MIB;
   const holds = usedBytes < MIB ? '' : ` and holds ${sizeText(usedBytes)}`;
   const remedy =
@@ -102,11 +102,7 @@ export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
       : withTarget(
           `raise it with \`kv config set quota ${exactSizeText(wanted)} --nodes ${shellWord(name)}\``,
         );
-  const limit = hasHome ? `. That is enough${ifFits(wanted)}` : '';
-  return {
-    text: `${has}${holds}; ${remedy}${wanted > QUOTA_BYTES_MAX ? '' : limit}`,
-    totalBytes: wanted * groups,
-  };
+  return { text: `${has}${holds}; ${remedy}`, totalBytes: wanted * groups };
 }
 
 /** What the cluster holds already. The headroom of the new keys covers less than 1 MiB. */

@@ -25,7 +25,7 @@ const RECORD = 'exhausted';
 interface Group {
   readonly group: number;
   readonly keys: KeySpace;
-  readonly settings: Pick<Settings, 'quotaBytes' | 'groupCount' | 'named'>;
+  readonly settings: Pick<Settings, 'quotaBytes' | 'groupCount' | 'named' | 'featureLevel'>;
 }
 
 const hasKeys = ({ group, settings }: Group): boolean => settings.groupCount === 1 || group > 0;
@@ -40,7 +40,12 @@ export function limitOf(it: Group & Pick<ReferenceStore, 'isRestoring' | 'refuse
   if (it.isRestoring || it.refusesWrites) return quotaBytes;
   if (named.maxmemory === 0 || !hasKeys(it) || (isEvicting(it) && !isExhausted(it)))
     return quotaBytes;
-  return Math.min(quotaBytes, Math.ceil(named.maxmemory / Math.max(1, groupCount - 1)));
+  const isHome = it.group === 1 && named.spreadPrefixes !== '';
+  const hasAll = isHome && it.settings.featureLevel >= SINCE.homeMaxmemory;
+  return Math.min(
+    quotaBytes,
+    Math.ceil(named.maxmemory / (hasAll ? 1 : Math.max(1, groupCount - 1))),
+  );
 }
 
 type Victim = Place & { readonly revision: number };

@@ -29,7 +29,7 @@ import { sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
 import { accountOf } from '../../transfer/account.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
-import { evictionOf } from '../../transfer/safety/eviction.ts';
+import { evictionOf, memoryWith } from '../../transfer/safety/eviction.ts';
 import { converse, requesting, voiceOf, waitingOn } from '../../transfer/talk.ts';
 import { endOf } from '../archive.ts';
 import { awaitingUsersOf, type Item, itemsOf, usersOf } from '../contents.ts';
@@ -237,10 +237,11 @@ class WholeRestore {
 
   /** The backup keeps every key, so this is no reason to leave the cluster closed. */
   async #noteEviction(): Promise<void> {
-    const { groups, quota, named = '{}' } = await this.#job.target.status(0);
+    const { quota, level, named = '{}' } = await this.#job.target.status(0);
     const { maxmemory = 0, maxmemoryPolicy: policy }: Partial<NamedSettings> = JSON.parse(named);
-    const fullest = Math.max(...this.#bytes);
-    const eviction = evictionOf('the cluster', { groups, quota, maxmemory, policy, fullest });
+    const layout = { hasHome: this.#filler.ring.homeGroup !== null, level };
+    const memory = memoryWith({ quota, maxmemory, policy }, this.#bytes, layout);
+    const eviction = evictionOf('the cluster', memory);
     if (eviction !== null) this.#job.progress.say(`note: ${eviction}`);
   }
 

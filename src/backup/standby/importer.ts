@@ -34,6 +34,7 @@ import {
 } from '../../transfer/follow/loop.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
+import { memoryOf, memoryOfStores, smallerHomeText } from '../../transfer/safety/eviction.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
 import { usersInForce, usersOf } from '../contents.ts';
@@ -162,11 +163,15 @@ export class ClusterImporter {
         needsCertificate: await this.#origin.needsCertificate(),
       });
       this.#explain();
+      const own = memoryOfStores(tails.map(({ replica }) => replica.state));
+      const smaller = smallerHomeText(fence, await memoryOf(fence), own);
+      if (smaller !== null) this.#progress.say(smaller);
     }
     const count = keyCounter(tails.map(({ replica }) => replica.state));
     return (sink: CommandSink): Attempt => ({
       counts: async (): Promise<Counts> => count(),
       start: () => this.#start(sink, signal),
+      memory: () => memoryOfStores(tails.map(({ replica }) => replica.state)),
       tips: async () => {
         const applied = tails.map(({ replica }) => replica.lastEntry);
         const tips = await this.#origin.tips(0, applied).catch(expecting('UNAVAILABLE'));

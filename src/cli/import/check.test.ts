@@ -68,19 +68,6 @@ test.each([
   );
 });
 
-const IF_AT_HOME = 'enough, but only if the keys that do not start with cache: fit into one group';
-
-test.each([
-  [500, 'cache:', 'which is enough'],
-  [2000, '', 'which is enough'],
-  [2000, 'cache:', `which is ${IF_AT_HOME}`],
-  [6000, 'cache:', `quota 1500MiB --nodes new:7001\`. That is ${IF_AT_HOME}`],
-])('the advice for %i MiB and the spread prefixes %j ends in: %s', (mib, spreadPrefixes, end) => {
-  const need = { keyBytes: mib * MIB, limitBytes: 0, isOneGroup: false };
-  const target = { name: 'new:7001', quota: GIB, groups: 4, usedBytes: 0, maxmemory: 0 };
-  expect(adviseQuota(need, { ...target, spreadPrefixes }).text.slice(-end.length)).toBe(end);
-});
-
 test('the advised maxmemory holds the keys of both APIs, whichever moves second', async () => {
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
   await send(source, 'CONFIG SET maxmemory 2mb', 'SET cart book');

@@ -1,5 +1,5 @@
 /**
- * The steps of `kv import apex://…`: follow, compare, cut over, reopen and promote
+ * The steps of `kv import apex://…`: check, follow, compare, cut over, reopen and promote
  * (docs/operate/standby.md#move-to-another-cluster).
  */
 
@@ -15,6 +15,7 @@ import { isDenial } from '../../client/access.ts';
 import { addressText, parseAddresses } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import type { Progress } from '../../terminal/progress.ts';
+import { checkCluster } from '../../transfer/cluster-check.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
@@ -22,15 +23,23 @@ import { Fence } from '../../transfer/follow/fence.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { namesOf } from '../../transfer/switch-over/advice.ts';
 import { accessOf, unreadAccessOf } from '../options/access-flags.ts';
-import { type ClusterFlags, compare, guardOf, openedText, type Step, stepOf } from './live.ts';
+import {
+  type ClusterFlags,
+  compare,
+  guardOf,
+  openedText,
+  reportCheck,
+  type Step,
+  stepOf,
+} from './live.ts';
 
 export const CLUSTER_URL_FORM = 'apex://[USER@]HOST:PORT[,…], or apexs:// for TLS';
 
 export async function fromCluster(url: string, flags: ClusterFlags, progress: Progress) {
   const step = stepOf(flags, url);
-  if (step === null || step === 'check') {
+  if (step === null) {
     throw usage(
-      'a cluster as the source needs --follow, --compare, --cut-over, --reopen or --promote.',
+      'a cluster as the source needs --check, --follow, --compare, --cut-over, --reopen or --promote.',
     );
   }
   const from = await sourceOf(url, flags);
@@ -88,6 +97,11 @@ async function runStep(
   { from, fence, connection, acceptsSettings, ...choices }: Sides,
   progress: Progress,
 ) {
+  if (step === 'check') {
+    const source = await Fence.open(from.nodes, from.timeoutMs, from.access).catch(throwOfSource);
+    const checked = checkCluster({ source, target: fence }, from.timeoutMs, progress);
+    return reportCheck(await checked.finally(() => source.close()), progress);
+  }
   const origin = await ClusterOrigin.open(from, progress);
   if (step === 'compare') {
     return await compare(

@@ -41,10 +41,7 @@ import type { MissingFlags } from '../options/missing-flag.ts';
 import type { TlsFlags } from './tls.ts';
 
 const STEPS = {
-  check: [
-    '--check',
-    'report what a move from this Redis or etcd would copy and leave behind, and write nothing',
-  ],
+  check: ['--check', 'report what a move would copy, leave behind or refuse, and write nothing'],
   follow: [
     '--follow',
     'copy the source into an empty cluster, and then its changes until the cut-over',
@@ -176,8 +173,8 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   try {
     if (step === 'check') {
       const target = flags.isTargetNamed ? await quotaAt(to, redis.timeoutMs, access) : null;
-      const check = new RedisCheck(origin, progress);
-      await check.run(target);
+      const check = new RedisCheck(origin, target, progress);
+      await check.run();
       return reportCheck(check.obstacles, progress);
     }
     await connection.open('--to');

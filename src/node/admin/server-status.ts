@@ -89,7 +89,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     })),
     storeBytes: figures.reduce((all, { bytes }) => all + bytes, 0),
     peakBytes: peakBytesOf(node),
-    largestGroupBytes: figures.reduce((most, { bytes }) => Math.max(most, bytes), 0),
+    groupBytes: figures.map(({ bytes }) => bytes),
     dataGroups: dataGroupCount(routes.length),
     quotaBytes: (first?.store.settings?.quotaBytes ?? 0) * dataGroupCount(routes.length),
   };

@@ -41,8 +41,8 @@ export function watchRoomForWorkers(node: CommonView): void {
   for (const route of node.routes) workers.needMargin ||= isNearlyFull(route, settings);
 }
 
-function isNearlyFull({ replica, heard }: Route, settings: Settings): boolean {
-  const limitBytes = Math.min(settings.quotaBytes, maxMemoryShare(settings) || Infinity);
+function isNearlyFull({ id, replica, heard }: Route, settings: Settings): boolean {
+  const limitBytes = Math.min(settings.quotaBytes, maxMemoryShare(settings, id) || Infinity);
   const bytes = replica === null ? (heard?.bytes ?? 0) : countedBytes(replica.store, limitBytes);
   return bytes >= NEARLY_FULL * limitBytes;
 }

@@ -8,6 +8,7 @@
  *    during the copy would make a part of the source look like all of it.
  * 4. The source may be secured at any time, and may then refuse the importer. So the loop reviews the
  *    source's logins before the target is closed, every second, and after a failure.
+ * 5. A cut-over refuses a target that lacks room. The loop warns of that as soon as it is so.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -18,6 +19,7 @@ import { bytesBehind, type Tip } from '../../core/switch-over/marks.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, Overtaken, TransferFailure } from '../failure.ts';
 import { type Counts, countsOf } from '../safety/counts.ts';
+import { lackOfRoom, type Memory, memoryOf } from '../safety/eviction.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
 import type { SourceWatch } from '../safety/secured-sources.ts';
 import type { Fence } from './fence.ts';
@@ -29,6 +31,7 @@ import { CommandSink } from './sink.ts';
 const TICK_MS = 100;
 const WATCH_MS = 500;
 const REVIEW_MS = 1000;
+const ROOM_MS = 5000;
 
 /**
  * outage   the next attempt may go on from the stored position
@@ -65,6 +68,10 @@ export interface Attempt {
   counts(): Promise<Counts>;
   /** Tells the source what the target has stored. The loop calls it often, also during the copy. */
   acknowledge?(): void;
+  /** Only a cluster has this. It returns the source's limits, and how full its groups are. */
+  memory?(): Memory;
+  /** Gets the reason for which a cut-over would be refused now, or null. */
+  obstacle?(text: string | null): void;
 }
 
 /** Returns once the target takes writes. */
@@ -87,6 +94,7 @@ class Importer {
   #reviewed: Promise<void> = Promise.resolve();
   /** The message of the latest setback, which a long outage does not repeat. */
   #said = '';
+  #lacksRoom = false;
 
   constructor(feed: Feed, fence: Fence, progress: Progress, logins: SourceWatch | null) {
     this.#logins = logins;
@@ -159,6 +167,7 @@ class Importer {
     const streams = await attempt.start();
     [this.#needsSnapshot, this.#said] = [false, ''];
     const advancing = every(TICK_MS, signal, () => sink.advance());
+    const foreseeing = every(ROOM_MS, signal, () => this.#checkRoom(attempt));
     const lag = new Lag(this.#progress, this.#feed.origin.distanceText);
     let isConfirmed = false;
     const confirming = every(TICK_MS, signal, async () => {
@@ -166,6 +175,7 @@ class Importer {
     });
     await Promise.race([
       advancing,
+      foreseeing,
       confirming,
       this.#watch(attempt, sink, lag, signal),
       ...streams,
@@ -199,11 +209,25 @@ class Importer {
       // The clients of an open target change its counts.
       throw (await this.#isOpened()) ? new Overtaken() : error;
     }
+    await this.#checkRoom(attempt);
     if (!signal.aborted)
       this.#progress.say(
         `caught up; ${this.#fence.name} follows ${name}, and you can compare them`,
       );
     return true;
+  }
+
+  /** Warns when the target begins to lack room, and says when it has enough again (rule 5). */
+  async #checkRoom(attempt: Attempt): Promise<void> {
+    // The streams of changes report an outage or a refusal themselves.
+    const memory = await memoryOf(this.#fence).catch(() => null);
+    if (memory === null) return;
+    const lack = lackOfRoom(this.#fence, memory, attempt.memory?.() ?? null);
+    attempt.obstacle?.(lack);
+    if (this.#lacksRoom === (lack !== null)) return;
+    this.#lacksRoom = lack !== null;
+    const enough = `${this.#fence.name} has room for the cut-over now`;
+    this.#progress.say(lack === null ? enough : `warning: a cut-over would be refused. ${lack}`);
   }
 
   /** Shows the lag. Without changes, nothing else would tell of a cut-over. */

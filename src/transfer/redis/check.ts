@@ -6,10 +6,15 @@ import { codeOf } from '../../client/refusals.ts';
 import { TYPES_IN_REDIS, typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { SourcePart } from '../../core/features/gap.ts';
-import { declarationText } from '../../core/features/search/declarations.ts';
+import {
+  declarationText,
+  fitsRing,
+  SPANS_GROUPS,
+} from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
+import { dataGroupCount, keyRing, type Ring } from '../../core/router/ring.ts';
 import { parseSetting, type Setting } from '../../core/setting-table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import { neededMemoryText } from '../../runtime/memory/rule.ts';
@@ -24,6 +29,7 @@ import { KeyChanged } from '../pages.ts';
 import { type Part, whyAltered, whyTooLarge } from '../parts.ts';
 import { adviseQuota, heldBytesOf, type KnownQuota } from '../quota-advice.ts';
 import { type Batch, CHANGED } from '../reader.ts';
+import { excessCauseOf, memoryIn } from '../safety/eviction.ts';
 import { sendingTo, whyInvalid } from '../search-indexes.ts';
 import { isStockUser, listedUserOf } from './acl-rules.ts';
 import { indexesOfRedis } from './index-definitions.ts';
@@ -55,12 +61,20 @@ export class RedisCheck {
   /** The summed maxmemory of the masters, and the policy of the first that evicts. A cluster has one limit for all keys. */
   readonly #cache = { bytes: 0, policy: '' };
 
-  constructor(origin: RedisOrigin, progress: Progress) {
+  readonly #target: KnownQuota;
+  readonly #ring: Ring;
+  /** What the keys would count in each group of the target. */
+  readonly #groupBytes: number[];
+
+  constructor(origin: RedisOrigin, target: KnownQuota, progress: Progress) {
+    this.#target = target;
+    this.#ring = stateOf(target)?.ring ?? keyRing(1);
+    this.#groupBytes = Array.from({ length: this.#ring.groups }, () => 0);
     this.#origin = origin;
     this.#progress = progress;
   }
 
-  async run(target: KnownQuota): Promise<void> {
+  async run(): Promise<void> {
     const origin = this.#origin;
     // Without the right to INFO, the check still tells about the server in the URL.
     const masters = await origin.masters().catch(async (error) => {
@@ -78,7 +92,8 @@ export class RedisCheck {
       const replica = addressText(origin.access.url.address);
       this.#add('follow', `${replica} is a replica; it sends the snapshot while it is in sync`);
     }
-    this.#summarize(target);
+    this.#summarize();
+    this.#checkTarget();
     for (const [topic, lines] of this.#lines) {
       for (const line of lines) this.#progress.print(`${topic.padEnd(10)}${escapeControls(line)}`);
     }
@@ -163,7 +178,7 @@ export class RedisCheck {
   async #checkSearchIndexes(source: Source): Promise<boolean> {
     const { declarations, gaps } = await indexesOfRedis(sendingTo(source));
     for (const it of declarations) {
-      const fault = whyInvalid(it);
+      const fault = whyInvalid(it) ?? (fitsRing(this.#ring, it) ? null : SPANS_GROUPS);
       if (fault === null)
         this.#add('moves', `${declarationText(it, printable)}, but not in an RDB file`);
       else this.#add('stays', `${declarationText(it, printable)}: ${fault}`, SEARCH_DECLARATIONS);
@@ -296,6 +311,7 @@ export class RedisCheck {
     const { keys, bytes } = this.#types.get(type) ?? { keys: 0, bytes: 0 };
     const added = KEY_OVERHEAD_BYTES + key.length + valueBytes;
     this.#types.set(type, { keys: keys + 1, bytes: bytes + added });
+    this.#groupBytes[this.#ring.ownerOf(key, 0, key.length)]! += added;
   }
 
   #adviseEviction(maxmemory: number): void {
@@ -306,12 +322,25 @@ export class RedisCheck {
     ];
     if (changes.length > 0) this.#add('settings', `CONFIG SET ${changes.join(' ')}`);
     if (maxmemory === 0 && policy !== '') this.#add('quota', EVICTS_AT_QUOTA);
-    if (maxmemory > bytes) {
+    if (bytes > 0 && maxmemory > bytes) {
       this.#add('quota', `Redis' maxmemory of ${sizeText(bytes)} is too tight for its keys here`);
     }
   }
 
-  #summarize(target: KnownQuota): void {
+  /** Names what the start of following or the cut-over would refuse in the target as it is now. */
+  #checkTarget(): void {
+    const state = stateOf(this.#target);
+    if (state === undefined) return;
+    const { info, ring, isFollowing } = state;
+    const memory = memoryIn(info, ring, isFollowing ? [] : this.#groupBytes);
+    const cause = excessCauseOf('the cluster', memory);
+    if (cause !== null) this.#add('refused', `${cause}. Raise them as advised here`, true);
+    if (!isFollowing && [...info.keys()].some((name) => /^db\d+$/.test(name)))
+      this.#add('follow', 'the cluster holds keys already, so --follow would be refused');
+  }
+
+  #summarize(): void {
+    const target = this.#target;
     const types = [...this.#types].sort(([, left], [, right]) => right.bytes - left.bytes);
     for (const [type, { keys, bytes }] of types) {
       this.#add(
@@ -321,8 +350,22 @@ export class RedisCheck {
     }
     if (this.#expiring > 0) this.#add('moves', `the expiry of ${countText(this.#expiring, 'key')}`);
     const bytes = types.reduce((sum, [, type]) => sum + type.bytes, 0);
-    const { maxmemory, quota } = limitsForRedis(this.#cache.bytes, bytes, heldBytesOf(target));
-    const need = { keyBytes: limitsForRedis(0, bytes).quota, limitBytes: quota, isOneGroup: false };
+    // The fullest group decides, because all have the same quota and, but for the home group, the same share.
+    const groups = dataGroupCount(this.#ring.groups);
+    const state = stateOf(target);
+    const {
+      fullest,
+      home,
+      maxmemory: own,
+    } = state
+      ? memoryIn(state.info, state.ring, state.isFollowing ? [] : this.#groupBytes)
+      : { fullest: 0, home: undefined, maxmemory: 0 };
+    const shared =
+      groups === 1 ? bytes : Math.max(fullest * groups, home ? home.bytes * home.divisor : 0);
+    const held = groups === 1 ? heldBytesOf(target) : 0;
+    const { maxmemory, quota } = limitsForRedis(this.#cache.bytes || own, shared, held);
+    const keyBytes = limitsForRedis(0, groups * Math.max(...this.#groupBytes)).quota;
+    const need = { keyBytes, limitBytes: quota, isOneGroup: false };
     const { text, totalBytes } = adviseQuota(need, target);
     const grown = maxmemory > bytes ? `, and may grow to ${sizeText(maxmemory)}` : '';
     this.#add('quota', `the keys need about ${sizeText(bytes)}${grown}; ${text}`);
@@ -332,6 +375,8 @@ export class RedisCheck {
     this.#add('memory', `a node that holds this quota needs ${needed}`);
   }
 }
+
+const stateOf = (target: KnownQuota) => (typeof target === 'string' ? undefined : target?.state);
 
 /** A library or a module is a list of names and values, and its own name comes first. */
 const nameIn = ({ items }: RespReply): string => textOf(items[1]!)!;

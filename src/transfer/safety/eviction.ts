@@ -3,14 +3,18 @@
  * it will evict keys or refuse new data once it is open.
  */
 import { EXIT } from '../../base/exit.ts';
+import { SINCE } from '../../core/capabilities.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { logicalBytes } from '../../core/engine/totals.ts';
 import { ceilingUnder } from '../../core/features/eviction/eviction.ts';
-import { dataGroupCount } from '../../core/router/ring.ts';
+import { dataGroupCount, type Ring } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import { HOME_GROUP } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
-import { infoIn } from '../redis/survey.ts';
-import { adviceAt } from '../switch-over/advice.ts';
+import { type Info, infoIn } from '../redis/survey.ts';
+import { adviceAt, type Named } from '../switch-over/advice.ts';
 
 const MIB = 1024 * 1024;
 /** The advised limit leaves room for the first writes. */
@@ -22,101 +26,169 @@ export interface Memory {
   /** The number of groups, which includes the catalog's group if there are several. */
   readonly groups: number;
   readonly policy: string | undefined;
-  /** Bytes: the limit of all groups or 0, the quota of one group, and what the fullest group holds. */
+  /** Bytes: the setting or 0, the quota of one group, and what the fullest group beside the home group holds. */
   readonly maxmemory: number;
   readonly quota: number;
   readonly fullest: number;
+  /** What the home group holds, and the number by which `maxmemory` is divided for it. */
+  readonly home?: { readonly bytes: number; readonly divisor: number };
 }
+
+/** `bytes` has what each group holds, in the order of their ids. */
+export function memoryWith(
+  limits: Pick<Memory, 'policy' | 'maxmemory' | 'quota'>,
+  bytes: readonly number[],
+  { hasHome, level }: { readonly hasHome: boolean; readonly level: number },
+): Memory {
+  const groups = bytes.length;
+  if (groups === 1) return { ...limits, groups, fullest: bytes[0]! };
+  const fullest = Math.max(0, ...bytes.slice(hasHome ? HOME_GROUP + 1 : HOME_GROUP));
+  const divisor = level >= SINCE.homeMaxmemory ? 1 : dataGroupCount(groups);
+  const home = hasHome && { home: { bytes: bytes[HOME_GROUP]!, divisor } };
+  return { ...limits, groups, fullest, ...home };
+}
+
+/** `states` are replicas of all groups. */
+export function memoryOfStores(states: readonly StoreState[]): Memory {
+  const { named, quotaBytes: quota, featureLevel: level } = states[0]!.settings!;
+  const limits = { policy: named.maxmemoryPolicy, maxmemory: named.maxmemory, quota };
+  return memoryWith(limits, states.map(logicalBytes), {
+    hasHome: named.spreadPrefixes !== '',
+    level,
+  });
+}
+
+/** `info` is a cluster's INFO. With `added`, the result is for a cluster whose groups have got those bytes. */
+export function memoryIn(info: Info, ring: Ring, added: readonly number[] = []): Memory {
+  const quota = Number(info.get('apex_quota')) / dataGroupCount(ring.groups);
+  const limits = {
+    policy: info.get('maxmemory_policy'),
+    maxmemory: Number(info.get('maxmemory')),
+    quota,
+  };
+  // A node of an earlier version tells only its fullest group.
+  const held = info.get('apex_group_bytes')?.split(',') ?? [];
+  const bytes = Array.from(
+    { length: ring.groups },
+    (_, group) => Number(held[group] ?? info.get('apex_largest_group')) + (added[group] ?? 0),
+  );
+  const level = Number(info.get('apex_feature_level'));
+  return memoryWith(limits, bytes, { hasHome: ring.homeGroup !== null, level });
+}
+
+export const memoryOf = async (cluster: Fence): Promise<Memory> =>
+  memoryIn(infoIn(await cluster.info()), cluster.ring);
 
 const evicts = ({ policy = 'noeviction' }: Memory): boolean => policy !== 'noeviction';
 
 /** The size above which a group evicts keys, or refuses writes if it may not evict. */
-function limitOf(memory: Memory): number {
-  const { groups, maxmemory, quota } = memory;
-  const share = Math.ceil(maxmemory / dataGroupCount(groups)) || quota;
+function limitOf(memory: Memory, divisor = dataGroupCount(memory.groups)): number {
+  const { maxmemory, quota } = memory;
+  const share = Math.ceil(maxmemory / divisor) || quota;
   return Math.min(share, evicts(memory) ? ceilingUnder(quota) : quota);
 }
 
-/** Compares all groups together. Each group's share is rounded up by less than a byte. */
-const hasAsMuchRoom = (target: Memory, source: Memory): boolean =>
-  limitOf(target) * dataGroupCount(target.groups) >
-  (limitOf(source) - 1) * dataGroupCount(source.groups);
+/** The group that is furthest above its limit, or nearest to it. */
+function tightestOf(memory: Memory): { subject: string; bytes: number; limit: number } {
+  const { groups, fullest, home } = memory;
+  const subject = groups === 1 ? 'its keys count' : 'its fullest group counts';
+  const other = { subject, bytes: fullest, limit: limitOf(memory) };
+  const limit = limitOf(memory, home?.divisor);
+  if (home === undefined || home.bytes - limit < other.bytes - other.limit) return other;
+  return { subject: 'its home group counts', bytes: home.bytes, limit };
+}
 
 /**
- * Whether the source evicts too, and the target has as much room for the same keys. A cache is usually
- * at its limit, so its standby is there as well, or above it by its own records. A standby that is far
- * above it spreads the keys in another way, or counts etcd's keys among them.
+ * Whether the target is only as full as its source, and has as much room for the same keys. A cache is
+ * usually at its limit, so its standby is there as well, or above it by its own records. A standby that is
+ * far above it spreads the keys in another way, or counts etcd's keys among them.
  */
-export function evictsAlike(source: Memory, target: Memory): boolean {
+function isAsFull(source: Memory, target: Memory): boolean {
   const [from, to] = [dataGroupCount(source.groups), dataGroupCount(target.groups)];
-  if (!evicts(source) || (to !== from && to !== 1) || !hasAsMuchRoom(target, source)) return false;
-  const sourceExcess = (Math.max(0, source.fullest - limitOf(source)) * from) / to;
-  return target.fullest <= limitOf(target) * (1 + OWN_RECORDS_SHARE) + sourceExcess;
+  // Each group's share is rounded up by less than a byte.
+  if ((to !== from && to !== 1) || limitOf(target) * to <= (limitOf(source) - 1) * from)
+    return false;
+  const [there, here] = [tightestOf(source), tightestOf(target)];
+  const sourceExcess = (Math.max(0, there.bytes - there.limit) * from) / to;
+  return here.bytes <= here.limit * (1 + OWN_RECORDS_SHARE) + sourceExcess;
 }
+
+export const evictsAlike = (source: Memory, target: Memory): boolean =>
+  evicts(source) && isAsFull(source, target);
 
 /** Returns a warning with advice, or null if the keys fit or the cluster does not evict. */
 export const evictionOf = (name: string, memory: Memory): string | null =>
-  evicts(memory) ? excessText(`${name} evicts keys`, memory) : null;
+  evicts(memory) ? excessOf(name, memory) : null;
 
-/** Returns a warning with advice, or null if the keys fit or the cluster evicts. */
-const fullnessOf = (name: string, memory: Memory): string | null =>
-  evicts(memory) ? null : excessText(`${name} refuses new data`, memory);
-
-function excessText(effect: string, memory: Memory): string | null {
-  const { maxmemory, quota, fullest } = memory;
-  const groups = dataGroupCount(memory.groups);
-  const limit = limitOf(memory);
-  if (fullest <= limit) return null;
-  const wanted = Math.ceil(Math.min(HEADROOM * fullest, QUOTA_BYTES_MAX) / MIB);
-  const commands = [
-    ...(wanted * MIB > quota ? [`\`kv config set quota ${wanted}MiB\``] : []),
-    ...(maxmemory > 0 ? [`\`kv config set maxmemory ${wanted * groups}MiB\``] : []),
-  ];
-  const what = groups === 1 ? 'its keys count' : 'its fullest group counts';
-  const cause = `${what} ${sizeText(fullest)}, and maxmemory and the quota allow ${sizeText(limit)}`;
-  return `${effect} as soon as it is open: ${cause}. Run ${commands.join(' and ')} there`;
+/** Returns a sentence on what the cluster will do for lack of room, or null if the keys fit. */
+export function excessCauseOf(name: string, memory: Memory): string | null {
+  const { subject, bytes, limit } = tightestOf(memory);
+  if (bytes <= limit) return null;
+  const effect = `${name} ${evicts(memory) ? 'evicts keys' : 'refuses new data'} as soon as it is open`;
+  return `${effect}: ${subject} ${sizeText(bytes)}, and maxmemory and the quota allow ${sizeText(limit)}`;
 }
 
-/** `source` is the cluster that the target follows, if it follows one. */
-export async function evictionAt(
-  target: Fence,
-  source: Fence | null = null,
-): Promise<string | null> {
-  const memory = await memoryOf(target);
-  const warning = evictionOf(target.name, memory);
-  const eviction = warning && adviceAt(target, warning);
-  if (eviction === null || source === null) return eviction;
-  return evictsAlike(await memoryOf(source), memory) ? null : eviction;
+function excessOf(name: string, memory: Memory): string | null {
+  const [cause, homeBytes] = [excessCauseOf(name, memory), memory.home?.bytes ?? 0];
+  return cause && `${cause}. ${raiseText(memory, HEADROOM * memory.fullest, HEADROOM * homeBytes)}`;
 }
 
-async function memoryOf(cluster: Fence): Promise<Memory> {
-  const info = infoIn(await cluster.info());
-  const groups = cluster.groups.length;
-  const share = (field: string): number => Number(info.get(field)) / dataGroupCount(groups);
-  const fullest = Number(info.get('apex_largest_group'));
-  const [policy, maxmemory] = [info.get('maxmemory_policy'), Number(info.get('maxmemory'))];
-  return { groups, policy, maxmemory, quota: share('apex_quota'), fullest };
+/** The commands after which each group may hold `eachBytes`, and the home group `homeBytes`. */
+function raiseText(memory: Memory, eachBytes: number, homeBytes: number): string {
+  const inMib = (bytes: number): number => Math.ceil(Math.min(bytes, QUOTA_BYTES_MAX) / MIB);
+  const [each, home] = [inMib(eachBytes), inMib(homeBytes)];
+  const wanted = {
+    quota: Math.max(each, home),
+    maxmemory: Math.max(each * dataGroupCount(memory.groups), home * (memory.home?.divisor ?? 0)),
+  };
+  const commands = (['quota', 'maxmemory'] as const)
+    .filter((name) => memory[name] > 0 && memory[name] < wanted[name] * MIB)
+    .map((name) => `\`kv config set ${name} ${wanted[name]}MiB\``);
+  if (commands.length === 0) return 'No group can hold more, so spread the keys over more groups';
+  return `Run ${commands.join(' and ')} there`;
 }
 
-/**
- * Throws if the target will refuse new data, and has less room than the source cluster. Otherwise a note
- * tells of a full target, because its source was as full, or has limits that cannot be compared.
- */
+/** Returns why a cut-over would refuse a target for its lack of room, or null. `source` is a cluster's. */
+export function lackOfRoom(target: Named, memory: Memory, source: Memory | null): string | null {
+  const warning = excessOf(target.name, memory);
+  // Neither limit concerns etcd's keys, and a move from etcd has brought no others.
+  if (warning === null || (target.api === 'etcd' && !evicts(memory))) return null;
+  const isAlike = source !== null && (evicts(memory) ? evictsAlike : isAsFull)(source, memory);
+  return isAlike ? null : adviceAt(target, warning);
+}
+
+/** Returns a note if the keys that stay together, such as those of queues, could grow further in the source. */
+export function smallerHomeText(target: Named, memory: Memory, source: Memory): string | null {
+  if (memory.home === undefined || (source.groups > 1 && source.home === undefined)) return null;
+  const [before, now] = [source, memory].map((it) => limitOf(it, it.home?.divisor));
+  if (now! >= before!) return null;
+  const cause = `the keys that ${target.name} does not spread, such as queues, may take ${sizeText(now!)} there, and ${sizeText(before!)} in the source`;
+  return adviceAt(
+    target,
+    `note: ${cause}. ${raiseText(memory, 0, (evicts(memory) ? HEADROOM : 1) * before!)} to keep that room`,
+  );
+}
+
+export async function evictionAt(target: Fence): Promise<string | null> {
+  const warning = evictionOf(target.name, await memoryOf(target));
+  return warning && adviceAt(target, warning);
+}
+
+/** Throws if the target lacks room. A note tells of one that refuses new data because its source does. */
 export async function demandRoom(target: Fence, source: Fence | null, progress: Progress) {
   const memory = await memoryOf(target);
-  const warning = fullnessOf(target.name, memory);
+  const warning = excessOf(target.name, memory);
   if (warning === null) return;
-  const text = adviceAt(target, warning);
-  if (source !== null && !hasAsMuchRoom(memory, await memoryOf(source)))
-    throw new TransferFailure(EXIT.ERROR, `no cut-over: ${text}, and try again.`);
-  progress.say(`note: ${text}`);
+  const lack = lackOfRoom(target, memory, source && (await memoryOf(source)));
+  if (lack !== null) throw new TransferFailure(EXIT.ERROR, `no cut-over: ${lack}, and try again.`);
+  if (!evicts(memory)) progress.say(`note: ${adviceAt(target, warning)}`);
 }
 
 /** Only prints the warnings, for a step that opens the cluster in an emergency and must not stop. */
 export async function noteLimits(target: Fence, progress: Progress): Promise<void> {
   const { name } = target;
   const warning = await memoryOf(target).then(
-    (memory) => evictionOf(name, memory) ?? fullnessOf(name, memory),
+    (memory) => excessOf(name, memory),
     ({ message }) => `could not check whether the keys fit into ${name}: ${message}`,
   );
   if (warning !== null) progress.say(`note: ${adviceAt(target, warning)}`);

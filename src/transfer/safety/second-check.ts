@@ -14,7 +14,6 @@ import {
   type Shortfall,
   totalOf,
 } from './counts.ts';
-import { evictionAt } from './eviction.ts';
 
 export interface Checked {
   readonly origin: Pick<Followed, 'name' | 'counts' | 'heldCounts' | 'tips'>;
@@ -57,8 +56,6 @@ export async function demandFitToOpen(sides: Checked, sealed: Fence | null = nul
     const remedy = mismatch.isCertain ? AFTER_MISMATCH : 'Keys were still changing, so try again.';
     throw refusal(`${mismatchText(sides, mismatch)}. ${remedy}`);
   }
-  const eviction = await evictionAt(sides.fence, sealed);
-  if (eviction !== null) throw refusal(`${eviction}, and try again.`);
 }
 
 /**

@@ -83,11 +83,11 @@ async function checkRuns(cluster: Cluster, address: Address): Promise<void> {
     const { status, stdout, stderr } = await kvImport(url);
     assert.deepEqual(stdout.trimEnd().split('\n').sort(), SKIPPED, stderr);
     assert.match(stderr, /^database 2: 2 keys$/m);
-    assert.match(stderr, new RegExp(`copied ${STRINGS.length + 1} keys, skipped 4\n$`));
+    assert.match(stderr, new RegExp(`copied ${STRINGS.length + 1} keys, skipped 4\n.*not whole`));
     assert.equal(status, EXIT.ERROR);
   }
   const outcomes: [args: string[], status: number, message: RegExp][] = [
-    [[`${url}/2`], EXIT.ERROR, /database 0 has \d+ keys.*copied 1 key, skipped 1/s],
+    [[`${url}/2`], EXIT.ERROR, /copied 1 key, skipped 1/s],
     [[`${url}/2`, '--db', '9', '--match', 'o*'], EXIT.OK, /copied 1 key, skipped 0/],
     [[url, '--match', 'key:1?'], EXIT.OK, /copied 10 keys, skipped 0/],
     [[`redis://${addressText(address)}`], EXIT.NOT_AUTHORISED, /NOAUTH.*REDISCLI_AUTH/],

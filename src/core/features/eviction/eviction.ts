@@ -1,7 +1,7 @@
 /**
  * What a store derives from the settings of memory: the limit of its writes, and whether it evicts.
  *
- * 1. Each data group gets an equal share of `maxmemory`.
+ * 1. Each data group gets an equal share of `maxmemory`, but the home group may hold all of it.
  * 2. Without eviction, apply refuses writes beyond that share.
  * 3. With eviction, the leader keeps the group within its share, and apply refuses only beyond the quota.
  *    So a write need not fail because the leader has misjudged it, or is still catching up.
@@ -70,7 +70,7 @@ export function renewEviction(state: StoreState, before = state.settings): void 
   const { quotaBytes, groupCount, named } = settings;
   if (before !== settings) cache.eviction?.census.restart();
   const hasKeys = groupCount === 1 || state.config.group !== CATALOG_GROUP;
-  const share = maxMemoryShare(settings);
+  const share = maxMemoryShare(settings, state.config.group);
   const shareBytes = hasKeys && share > 0 ? Math.min(share, quotaBytes) : quotaBytes;
   const isOn = hasKeys && named.maxmemoryPolicy !== 'noeviction';
   cache.eviction = isOn ? renewed(state, named, shareBytes) : null;

@@ -146,7 +146,8 @@ export interface ServerStatus {
   readonly storeBytes: number;
   /** The highest `storeBytes` since the node started. */
   readonly peakBytes: number;
-  readonly largestGroupBytes: number;
+  /** What each group holds, in the order of their ids. */
+  readonly groupBytes: readonly number[];
   /** The number of groups that share the keys, the quota and `maxmemory`. */
   readonly dataGroups: number;
   readonly quotaBytes: number;
@@ -210,7 +211,7 @@ export const NO_SERVER: Server = {
     databases: [],
     storeBytes: 0,
     peakBytes: 0,
-    largestGroupBytes: 0,
+    groupBytes: [],
     dataGroups: 1,
     quotaBytes: 0,
   }),

@@ -163,7 +163,7 @@ export class ClusterChange {
   /** A quota may always stay or rise, even if the group is still over it. */
   #checkStored(quota: number): Reply | null {
     const { server } = this.#call;
-    const stored = server.status().largestGroupBytes;
+    const stored = Math.max(0, ...server.status().groupBytes);
     if (quota >= Math.min(stored, server.directory.stores()?.settings.quotaBytes ?? 0)) return null;
     return setFailure(
       'quota',

@@ -107,7 +107,8 @@ function sectionsOf(
       maxmemory_policy: maxmemoryPolicy,
       apex_quota: status.quotaBytes,
       apex_data_groups: status.dataGroups,
-      apex_largest_group: status.largestGroupBytes,
+      apex_largest_group: Math.max(0, ...status.groupBytes),
+      ...(status.dataGroups > 1 && { apex_group_bytes: status.groupBytes.join() }),
     },
     Persistence: {
       loading: Number(status.isLoading),

@@ -1,0 +1,64 @@
+/** A move says early that its target lacks room, and its advice works. A node stands in for Redis. */
+import { expect, test } from 'vitest';
+import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import { ANONYMOUS } from '../../client/access.ts';
+import { USUAL_NAMED } from '../../core/named-settings.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import * as importing from '../import.ts';
+import { runCaptured } from '../testing/captured.ts';
+
+const MIB = 2 ** 20;
+const JOB = 'j'.repeat(MIB / 2);
+const WITH_HOME = { groupCount: 5, named: { ...USUAL_NAMED, spreadPrefixes: 'cache:' } };
+
+async function send(node: LoneNode, line: string): Promise<string | null> {
+  const connection = new ClusterConnection([node.address()], 60_000, ANONYMOUS);
+  return textOf((await connection.send([line.split(' ')]).finally(() => connection.close()))[0]!);
+}
+
+const run = (url: string, target: LoneNode, ...flags: string[]) =>
+  runCaptured([importing], ['import', url, '--to', target.hostPort, ...flags]);
+
+async function followAdvice(target: LoneNode, text: string): Promise<void> {
+  for (const [, words] of text.matchAll(/config set ((?:quota|maxmemory) \w+)/gi))
+    expect(await send(target, `CONFIG SET ${words}`)).toBe('OK');
+}
+
+async function withQueue(): Promise<LoneNode> {
+  const source = await LoneNode.boot();
+  await send(source, 'CONFIG SET maxmemory 3mb');
+  for (let job = 0; job < 4; job++) await send(source, `RPUSH queue ${JOB}`);
+  return source;
+}
+
+test.each(['redis', 'apex'])(
+  'the check of %s:// knows which group gets a queue',
+  async (scheme) => {
+    const source = await withQueue();
+    const target = await LoneNode.boot({ ...WITH_HOME, quotaBytes: 2 * MIB });
+    const url = `${scheme}://${source.hostPort}`;
+    const { exit, text } = await run(url, target, '--check');
+    expect([exit, text]).toEqual([1, expect.stringMatching(/^refused .* its home group counts/m)]);
+    await followAdvice(target, text);
+    expect(await run(url, target, '--check')).toMatchObject({ exit: 0 });
+    expect(await run(`redis://${source.hostPort}`, target)).toMatchObject({ exit: 0 });
+  },
+);
+
+test.each([
+  [7, 1],
+  [8, 5],
+])(
+  'at level %i, a home group takes %i jobs with a maxmemory of six',
+  async (featureLevel, jobs) => {
+    const node = await LoneNode.boot({ ...WITH_HOME, featureLevel });
+    await send(node, 'CONFIG SET maxmemory 3mb');
+    for (const key of ['queue', 'cache:1'])
+      for (let job = 0; job < 6; job++) await send(node, `RPUSH ${key} ${JOB}`);
+    expect([await send(node, 'LLEN queue'), await send(node, 'LLEN cache:1')]).toEqual([
+      `${jobs}`,
+      '1',
+    ]);
+  },
+);

@@ -2,19 +2,22 @@
 
 import { latin1Bytes } from '../core/commands/arguments.ts';
 import {
+  awaitBuilds,
   bytesOfWords,
   type Declaration,
   isAlias,
   kindOf,
   listDeclarations,
+  stalledText,
 } from '../core/features/search/declarations.ts';
 import { readDefinition } from '../core/features/search/definitions/schema.ts';
 import { SEARCH_DECLARATIONS } from '../core/features/search/holding.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable } from '../terminal/quoting.ts';
+import { accountOf } from './account.ts';
 import { listGap } from './listed-gaps.ts';
-import { askingBy, converse } from './talk.ts';
+import { askingBy, converse, waitingOn } from './talk.ts';
 
 /** Sends one command. An error is returned as its reply. */
 export type Send = (words: readonly Word[]) => Promise<RespReply>;
@@ -68,9 +71,16 @@ export async function declareAll(
     const name = printable(latin1Bytes(declaration[1]!));
     listGap(progress, SEARCH_DECLARATIONS, name, kindOf(declaration), reason);
   }
-  const count = declarations.filter((it) => !isAlias(it) && !failed.includes(it)).length;
-  if (send !== null && count > 0)
-    progress.say(`declared ${countText(count, 'search index', 'search indexes')}`);
+  const names = declarations.flatMap((it) => (isAlias(it) || failed.includes(it) ? [] : it[1]!));
+  if (send === null || names.length === 0) return;
+  progress.say(`declared ${countText(names.length, 'search index', 'search indexes')}`);
+  reportStalled(await converse(awaitBuilds(names, askingBy(send), waitingOn(progress))), progress);
+}
+
+/** An index whose build waits for quota cannot be searched, so it is a gap. */
+export function reportStalled(names: readonly string[], progress: Progress): void {
+  for (const name of names)
+    accountOf(progress).miss({ part: SEARCH_DECLARATIONS, text: stalledText(name, printable) });
 }
 
 /** Returns why the cluster lacks the declaration afterwards, or null. */

@@ -101,6 +101,9 @@ test('a standby above its lower quota stops a switch-over, and a promotion says 
   const { source, sides, progress, follow, ended } = await start(1, await LoneNode.boot(QUOTA));
   await source.run(['SET', 'job', 'v'.repeat(QUOTA.quotaBytes)]);
   await follow();
+  await expect
+    .poll(() => progress.lines.join('\n'), { timeout: TIMEOUT_MS })
+    .toMatch(/^warning: a cut-over would be refused\. \S+ refuses new data/m);
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
     /no cut-over: \S+ refuses new data .*`kv config set quota 1MiB /,
   );

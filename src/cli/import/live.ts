@@ -36,6 +36,7 @@ import {
   visitRedis,
   watchOf,
 } from '../../transfer/safety/secured-sources.ts';
+import { reportStalled } from '../../transfer/search-indexes.ts';
 import type { AccessFlags } from '../options/access-flags.ts';
 import type { MissingFlags } from '../options/missing-flag.ts';
 import type { TlsFlags } from './tls.ts';
@@ -189,6 +190,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     if (step !== 'cutOver') return await compare(comparison, progress);
     await demandNoStandby({ origin, fence });
     if (!isForced) await logins.review(false);
+    if (!isForced) reportStalled(await fence.awaitIndexes(progress), progress);
     if (!isForced) await demandMovable(origin, fence, progress, 'There was no cut-over.');
     const checkValues = () => demandSameStreams(origin, comparison, progress);
     const options = { timeoutMs, checkValues, isOwnKind: isOfRedis };

@@ -38,11 +38,16 @@ test.each(['redis', 'apex'])(
     const source = await withQueue();
     const target = await LoneNode.boot({ ...WITH_HOME, quotaBytes: 2 * MIB });
     const url = `${scheme}://${source.hostPort}`;
-    const { exit, text } = await run(url, target, '--check');
-    expect([exit, text]).toEqual([1, expect.stringMatching(/^refused .* its home group counts/m)]);
+    const { status, text } = await run(url, target, '--check');
+    expect([status, text]).toEqual([
+      1,
+      expect.stringMatching(/^refused .* its home group counts/m),
+    ]);
     await followAdvice(target, text);
-    expect(await run(url, target, '--check')).toMatchObject({ exit: 0 });
-    expect(await run(`redis://${source.hostPort}`, target)).toMatchObject({ exit: 0 });
+    expect(await run(url, target, '--check')).toMatchObject({ status: 0 });
+    // Each group learns of a new limit a little after the command's reply.
+    const copy = () => run(`redis://${source.hostPort}`, target);
+    await expect.poll(copy, { timeout: 60_000 }).toMatchObject({ status: 0 });
   },
 );
 
@@ -52,8 +57,8 @@ test.each([
 ])(
   'at level %i, a home group takes %i jobs with a maxmemory of six',
   async (featureLevel, jobs) => {
-    const node = await LoneNode.boot({ ...WITH_HOME, featureLevel });
-    await send(node, 'CONFIG SET maxmemory 3mb');
+    const named = { ...WITH_HOME.named, maxmemory: 3 * MIB };
+    const node = await LoneNode.boot({ ...WITH_HOME, named, featureLevel });
     for (const key of ['queue', 'cache:1'])
       for (let job = 0; job < 6; job++) await send(node, `RPUSH ${key} ${JOB}`);
     expect([await send(node, 'LLEN queue'), await send(node, 'LLEN cache:1')]).toEqual([

@@ -15,6 +15,7 @@ import type { Fence } from '../follow/fence.ts';
 import { fill } from '../follow/fill.ts';
 import type { CommandSink } from '../follow/sink.ts';
 import { evictionAt } from '../safety/eviction.ts';
+import { reportStalled } from '../search-indexes.ts';
 import type { AofFile } from './aof-file.ts';
 
 const OWN_KEYS = { kind: 'own-attempt', importer: AOF_IMPORTER } as const;
@@ -66,6 +67,7 @@ export class AofImport {
     }
     await sink.drain();
     await demandReplayed(sink.fence, base);
+    reportStalled(await sink.fence.awaitIndexes(this.#progress), this.#progress);
   }
 }
 

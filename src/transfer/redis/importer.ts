@@ -11,10 +11,15 @@ import { EXIT } from '../../base/exit.ts';
 import { addressText } from '../../client/address.ts';
 import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
 import { type Change, isMigration } from '../../core/features/replayed/stream-words.ts';
-import { bytesOfWords, commandsBetween } from '../../core/features/search/declarations.ts';
+import {
+  bytesOfWords,
+  commandsBetween,
+  stalledText,
+} from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
 import { accountOf } from '../account.ts';
 import { demandWhole, isPassing, notesOn, TransferFailure, unlessPassing } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
@@ -243,6 +248,8 @@ class RedisAttempt implements Attempt {
     for (const [group, words] of indexes) this.#sink.write(group, words, 0);
     await this.#sink.drain();
     await demandKeys(this.#sink.fence, keys);
+    for (const name of await this.#sink.fence.awaitIndexes(progress))
+      progress.say(`warning: a cut-over would be refused: ${stalledText(name, printable)}`);
     progress.say(`copied ${countText(keys, 'key')}; following the changes`);
     return snapshots.map(({ mark }) => mark);
   }

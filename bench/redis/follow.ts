@@ -4,6 +4,8 @@
  * It first measures the SETs a second that the cluster takes from clients. Then Redis gets half of that
  * rate for some seconds while the cluster follows it. At last the importer works off a backlog. It ends
  * with 1 if the lag at the end of the steady load is above a second.
+ *
+ * Its second part is the pause of a cut-over (cut-over.ts).
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,13 +15,14 @@ import { bytesBehind } from '../../src/core/switch-over/marks.ts';
 import { Fence } from '../../src/transfer/follow/fence.ts';
 import { RedisOrigin } from '../../src/transfer/redis/origin.ts';
 import { parseRedisUrl } from '../../src/transfer/redis/url.ts';
-import { defineBenchmark } from '../driver/benchmark.ts';
+import { defineBenchmark, joinReports, type Report } from '../driver/benchmark.ts';
 import { addressOf, type Server, start } from '../driver/contestant.ts';
 import * as flag from '../driver/flags.ts';
 import { PUTS, STANDARD, sendNative } from '../driver/loads.ts';
 import { KV, NATIVE, nodes } from '../driver/nodes.ts';
 import { redis } from '../driver/redis.ts';
 import { tableOf } from '../driver/table.ts';
+import { measurePauses } from './cut-over.ts';
 
 const TIMEOUT_MS = 30_000;
 const LAG_SECONDS_MAX = 1;
@@ -29,6 +32,10 @@ const FLAGS = {
   nodes: flag.integer('nodes', 3, [1, 99]),
   ops: flag.ops(1_000_000),
   seconds: flag.integer('the length of the steady load', 10),
+  only: flag.names(['rate', 'pause']),
+  keys: flag.integer('keys at the cut-over', 100_000, [4, 50_000_000]),
+  writes: flag.integer('writes a second before the cut-over', 5000, [100, 1_000_000]),
+  against: flag.TREES,
 };
 
 /** Empties the target, and starts the importer. */
@@ -52,7 +59,11 @@ async function follow(source: Server, target: Server, cleanup: AsyncDisposableSt
   return { importer, secondsToCatchUp };
 }
 
-export const benchmark = defineBenchmark(FLAGS, async ({ nodes: size, ops, seconds }) => {
+async function measureRates({
+  nodes: size,
+  ops,
+  seconds,
+}: flag.ValuesOf<typeof FLAGS>): Promise<Report> {
   await using cleanup = new AsyncDisposableStack();
   const source = cleanup.use(
     await start(redis('source', { program: 'redis-server', settings: SOURCE_SETTINGS })),
@@ -86,4 +97,11 @@ export const benchmark = defineBenchmark(FLAGS, async ({ nodes: size, ops, secon
     json: { own, steady, lagSeconds, backlog },
     isPassed: lagSeconds <= LAG_SECONDS_MAX,
   };
-});
+}
+
+export const benchmark = defineBenchmark(FLAGS, async (values) =>
+  joinReports({
+    rate: values.only.includes('rate') && (await measureRates(values)),
+    pause: values.only.includes('pause') && (await measurePauses(values, SOURCE_SETTINGS)),
+  }),
+);

@@ -33,10 +33,13 @@ export function unlessPassing(error: unknown): null {
   return null;
 }
 
+/** Whether a server has answered, and has refused a command or a login. */
+export const isRefused = (error: unknown): error is TransferFailure | AccessError =>
+  !isPassing(error) && (error instanceof TransferFailure || error instanceof AccessError);
+
 /** Turns the cluster's refusal of a command into null, in a `catch`. It rethrows outages and other errors. */
 export function unlessRefused(error: unknown): null {
-  if (isPassing(error) || !(error instanceof TransferFailure || error instanceof AccessError))
-    throw error;
+  if (!isRefused(error)) throw error;
   return null;
 }
 

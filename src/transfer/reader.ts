@@ -129,12 +129,6 @@ export class KeyReader {
     for await (const keys of this.#names(pattern)) yield* this.batchesOf(keys.filter(isWanted));
   }
 
-  async *streams(): AsyncGenerator<Batch> {
-    for await (const keys of this.#names(Uint8Array.of(STAR), 'TYPE', 'stream')) {
-      if (keys.length > 0) yield* this.batchesOf(keys);
-    }
-  }
-
   /** How many keys match, by the server's own count or by a scan of only the names. */
   async count(pattern: Uint8Array, progress: Progress): Promise<number> {
     if (pattern.length === 1 && pattern[0] === STAR) {
@@ -149,8 +143,8 @@ export class KeyReader {
     return count;
   }
 
-  async *#names(pattern: Uint8Array, ...options: string[]): AsyncGenerator<Uint8Array[]> {
-    const words = ['MATCH', pattern, 'COUNT', `${PAGE_KEYS}`, ...options];
+  async *#names(pattern: Uint8Array): AsyncGenerator<Uint8Array[]> {
+    const words = ['MATCH', pattern, 'COUNT', `${PAGE_KEYS}`];
     yield* scannedKeys((commands) => askAboutKeys(this.#server, commands), words);
   }
 

@@ -1,7 +1,9 @@
 /** Real clusters of one node follow each other. test/system/moving has processes, and kills them. */
+
 import { expect, test } from 'vitest';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
 import { CLOCK_ERROR_MS, etcdRevisionAt } from '../../core/revisions.ts';
+import { accountOf } from '../../transfer/account.ts';
 import {
   allOfEtcd,
   beforeChange,
@@ -87,6 +89,7 @@ test('large collections follow by their changes, also after another importer has
   await source.lease('{a}', ...numbers(10).map((n) => `held${n}`));
   await caughtUp();
   expect(progress.lines.join('\n')).toMatch(/held\d lies in another group than its lease/);
+  accountOf(progress).allow(['leased keys']);
   await cutOverFrom(sides, progress, TIMEOUT_MS);
   await ended();
 });

@@ -3,6 +3,7 @@
 import { applyToEtcd, etcdScanOf } from '../../core/features/etcd/standby.ts';
 import { spanOf, type Tip } from '../../core/switch-over/marks.ts';
 import {
+  followsOnly,
   isEnded,
   isFollowing,
   isOfPromotion,
@@ -13,6 +14,8 @@ import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
+import { Comparison } from '../../transfer/follow/compare.ts';
+import { demandEqual } from '../../transfer/follow/contents.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import { keysOf } from '../../transfer/follow/scan.ts';
@@ -44,10 +47,15 @@ export async function cutOverFrom(
   timeoutMs: number,
 ): Promise<void> {
   const { origin, old, fence } = pair;
+  const connection = fence.connect();
+  const comparison = new Comparison({ origin, fence, connection }, progress, timeoutMs);
+  const compare = (writersRun: boolean) =>
+    demandEqual(comparison, progress, { writersRun }).finally(() => connection.close());
   const check = async (): Promise<void> => {
     await demandFitToOpen({ ...pair, catchUp: () => catchUp(pair, timeoutMs, 'no cut-over') }, old);
     await demandRoom(fence, old, progress);
     await demandSafeSettings(pair, progress);
+    if (comparison.undecided > 0) await compare(false);
     await announceUsers(fence, 'cut-over', progress);
   };
   // An importer waits for such a source, so the target would only seem to lag.
@@ -56,10 +64,27 @@ export async function cutOverFrom(
     for (const state of origin.source.incomplete) demandComplete(state);
     return latest;
   };
+  const means = {
+    source: old,
+    target: fence,
+    tips,
+    historyAt: origin.historyAt,
+    progress,
+    timeoutMs,
+  };
+  const wording = { source: origin, target: fence };
+  const [source, target] = [await old.statuses(), await fence.statuses()];
+  const isStandby = target.every((it) => isFollowing(it) && !isOfPromotion(it));
+  // In any other state the machine refuses, or finishes an earlier cut-over.
+  if (isStandby && followsOnly(target, origin.source.cluster) && !source.some(isFollowing)) {
+    await drive({ kind: 'catch-up' }, means, wording);
+    // This comes before the seal, so the pause covers only the keys that have changed too fast for it.
+    await compare(true);
+  }
   const seen = await drive(
     { kind: 'cut-over', cluster: origin.source.cluster },
-    { source: old, target: fence, tips, historyAt: origin.historyAt, check, progress, timeoutMs },
-    { source: origin, target: fence },
+    { ...means, check },
+    wording,
   );
   // One open group is enough to skip the check of the copy.
   if (seen.some(isEnded)) await demandNotEmptied(pair);

@@ -23,7 +23,6 @@ import { RedisCheck } from '../../transfer/redis/check.ts';
 import { demandMovable, followRedis } from '../../transfer/redis/importer.ts';
 import { mayHaveWritten } from '../../transfer/redis/later-writes.ts';
 import { isOfRedis, type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
-import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
 import {
   CopyExposed,
   CopyGuard,
@@ -192,8 +191,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     if (!isForced) await logins.review(false);
     if (!isForced) reportStalled(await fence.awaitIndexes(progress), progress);
     if (!isForced) await demandMovable(origin, fence, progress, 'There was no cut-over.');
-    const checkValues = () => demandSameStreams(origin, comparison, progress);
-    const options = { timeoutMs, checkValues, isOwnKind: isOfRedis };
+    const options = { timeoutMs, contents: comparison, isOwnKind: isOfRedis };
     if (origin.skipsModuleData)
       progress.say('note: the cluster lacks the data of modules. --compare lists those keys');
     await cutOver(fence, isForced ? null : unsealed(origin), progress, options);

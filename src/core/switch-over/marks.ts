@@ -43,22 +43,48 @@ export type Moment = Pick<GroupFacts, 'revision' | 'time'>;
 /** The latest mark of each source. */
 export type Marks = ReadonlyMap<string, Mark>;
 
-type Row = [source: string, history: string, offset: number, database: number, facts?: GroupFacts];
-
-export function positionOf(marks: Marks): string {
-  const rows = [...marks.values()].map(
-    ({ source, history, offset, database, facts }): Row =>
-      facts === undefined
-        ? [source, history, offset, database]
-        : [source, history, offset, database, facts],
-  );
-  return rows.length === 0 ? '' : JSON.stringify(rows);
+/** How far the importer has compared the contents of both sides. Only group 0 stores it. */
+export interface ComparisonState {
+  /** About how many keys are still to be compared. It is 0 only if none is. */
+  readonly left: number;
+  /** It grows while the comparison gets on. */
+  readonly done: number;
+  /** The number of keys that differ, and could not be repaired. `lines` describes the first few. */
+  readonly differing: number;
+  readonly lines: readonly string[];
 }
 
+type Row = [
+  source: string,
+  history: string,
+  offset: number,
+  database: number,
+  facts?: GroupFacts | null,
+  comparison?: ComparisonState,
+];
+
+export function positionOf(marks: Marks, comparison: ComparisonState | null = null): string {
+  const rows = [...marks.values()].map(({ source, history, offset, database, facts }, at): Row => {
+    const place = [source, history, offset, database] as const;
+    if (at === 0 && comparison !== null) return [...place, facts ?? null, comparison];
+    return facts === undefined ? [...place] : [...place, facts];
+  });
+  if (rows.length === 0) return '';
+  if (comparison === null) return JSON.stringify(rows);
+  // A position has one byte for each character, and the name of a key may have any.
+  const escaped = (char: string): string =>
+    `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(rows).replace(/[^ -~]/g, escaped);
+}
+
+const rowsIn = (position: string): Row[] => (position === '' ? [] : JSON.parse(position));
+
+export const comparisonIn = (position: string): ComparisonState | null =>
+  rowsIn(position)[0]?.[5] ?? null;
+
 export function marksIn(position: string): Map<string, Mark> {
-  const rows: Row[] = position === '' ? [] : JSON.parse(position);
   return new Map(
-    rows.map(([source, history, offset, database, facts]) => [
+    rowsIn(position).map(([source, history, offset, database, facts]) => [
       source,
       { source, history, offset, database, ...(facts && { facts }) },
     ]),

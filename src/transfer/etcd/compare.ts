@@ -35,6 +35,8 @@ interface Look extends Interval {
 
 export class EtcdComparison {
   keys = 0;
+  /** The number of keys that the cluster had at the latest look. */
+  heldKeys = 0;
   differing = 0;
   /** The keys that differed in two ways at two looks. */
   undecided = 0;
@@ -51,14 +53,20 @@ export class EtcdComparison {
   }
 
   async run(): Promise<void> {
+    await this.runOnContents();
+    await this.#compareLeases();
+  }
+
+  /** A cut-over copies the leases, so this leaves them out. */
+  async runOnContents(): Promise<void> {
     await demandSameEtcd(this.#client, this.#fence, await statusesOf(this.#fence));
     await this.#catchUp();
     for await (const look of this.#looksAt(ALL_NAMES)) {
       if (look.differences.size > 0) await this.#confirm(look);
       this.keys += look.keys;
+      this.heldKeys = look.heldKeys;
       this.#progress.show("comparing etcd's keys", this.keys, look.heldKeys);
     }
-    await this.#compareLeases();
   }
 
   async #catchUp(): Promise<void> {

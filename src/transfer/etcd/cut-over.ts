@@ -1,4 +1,4 @@
-/** Opens a cluster that follows an etcd. Clients wait meanwhile, so it reads counts and leases, but no values. */
+/** Opens a cluster that follows an etcd. The importer has compared the keys, so it mainly reads counts and leases. */
 import { ETCD_SOURCE, type Mark, type Marks } from '../../core/switch-over/marks.ts';
 import { isFollowing } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
@@ -7,6 +7,7 @@ import { cutOver } from '../follow/cut-over.ts';
 import type { Fence } from '../follow/fence.ts';
 import { Changes, type Event, isDelete } from './changes.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
+import { EtcdComparison } from './compare.ts';
 import { revisionOf } from './keys.ts';
 import { copyLeases, leasesOf, renewLeases } from './leases.ts';
 import { demandSameEtcd, originOf, statusesOf } from './origin.ts';
@@ -22,7 +23,8 @@ export async function cutOverFromEtcd(
   const newWriter = async () => new EtcdWriter(fence, (await fence.status(CATALOG_GROUP)).attempt);
   const options = {
     timeoutMs: client.timeoutMs,
-    checkValues: async () => copyLeases({ client, fence, writer: await newWriter() }, progress),
+    contents: new EtcdComparison(client, fence, progress),
+    lastStep: async () => copyLeases({ client, fence, writer: await newWriter() }, progress),
     isOwnKind: ({ source }: Mark) => source === ETCD_SOURCE,
   };
   const asksSource = !isForced && statuses.every(isFollowing);

@@ -6,6 +6,8 @@
  *    at the mark, and after a gap it copies again.
  * 3. An etcd that is restored from a snapshot keeps its id, and gives out revisions again. So an importer
  *    resumes only if etcd still has the last event that it took.
+ * 4. An event cannot mean something else here. So each attempt compares all keys once, and no changed
+ *    key again. The first difference causes another copy.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
@@ -20,6 +22,7 @@ import type { CommandSink } from '../follow/sink.ts';
 import { whyNotDelete } from '../safety/guard.ts';
 import { Changes, type Event, hasEvent } from './changes.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
+import { EtcdComparer } from './comparer.ts';
 import { copyKeys, writeChanges } from './copy.ts';
 import { atOrNear, countOf, revisionOf } from './keys.ts';
 import { followLeases, listingPauseMs, type Sides } from './leases.ts';
@@ -37,6 +40,7 @@ export class EtcdFeed implements Feed {
   #isForced: boolean;
   #hasCleared = false;
   #hasCopied = false;
+  #hasRepaired = false;
   /** The current watch, and the last event of an earlier one since the copy. */
   #changes: Changes | null = null;
   #lastEvent: Event | null = null;
@@ -60,10 +64,20 @@ export class EtcdFeed implements Feed {
       if (!this.#hasCopied) await this.#guardKeys(statuses);
     }
     return (sink) => ({
+      comparer: new EtcdComparer(this.#sidesOf(sink), signal, (cause) => this.#onDifference(cause)),
       start: () => this.#start(sink, signal),
       counts: () => this.origin.counts(),
       tips: () => this.origin.tips().catch(unlessPassing),
     });
+  }
+
+  /** Rule 4. */
+  #onDifference(cause: string): void {
+    if (!this.#hasRepaired) {
+      this.#hasRepaired = true;
+      throw new OutOfRange(cause);
+    }
+    this.#progress.say(`warning: ${cause}. A cut-over would be refused`);
   }
 
   /** Rule 3. Without an event since the copy, only another copy can tell. */

@@ -10,7 +10,9 @@ import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import type { SourcePart } from '../../core/features/gap.ts';
 import type {
+  Holding,
   ListedComparison,
   PagedComparison,
   Stamps,
@@ -20,11 +22,12 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { accountOf } from '../account.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { notesOn } from '../failure.ts';
 import { isUnknownCommand } from '../field-times.ts';
 import { type Carriers, carriersIn, leftOutText } from '../holdings.ts';
-import { type Batch, KeyReader } from '../reader.ts';
+import { KeyReader } from '../reader.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
 import { converse, serverOf } from '../talk.ts';
 import { catchUp } from './cut-over.ts';
@@ -44,6 +47,7 @@ import {
 
 const ROUNDS = 6;
 const SUSPECTS_MAX = 1000;
+const UNDECIDED_MAX = 100_000;
 const LONG_KEY_BYTES_SHOWN = 60;
 
 export interface Sides {
@@ -58,6 +62,7 @@ type Read = (keys: Iterable<string>) => Promise<Digests>;
 interface Space {
   /** The name that is printed beside a differing key, or null for database 0. */
   readonly name: string | null;
+  readonly part: SourcePart;
   readonly inSource: Read;
   readonly inCluster: Read;
 }
@@ -65,6 +70,8 @@ interface Space {
 export class Comparison {
   keys = 0;
   differing = 0;
+  /** The same number for each part of the source. */
+  readonly differingParts = new Map<SourcePart, number>();
   /** The number of keys that never matched, but kept changing. */
   undecided = 0;
   /** The number of keys of modules, which the move leaves out. They are not among `keys`. */
@@ -75,6 +82,9 @@ export class Comparison {
   readonly #timeoutMs: number;
   readonly #reader: KeyReader;
   readonly #suspects = new Set<string>();
+  /** The keys that are undecided, and those to which the present run is limited, by the name of their space. */
+  #undecided = new Map<string | null, string[]>();
+  #only: ReadonlyMap<string | null, readonly string[]> | null = null;
 
   constructor(sides: Sides, progress: Progress, timeoutMs: number) {
     this.#sides = sides;
@@ -84,45 +94,47 @@ export class Comparison {
     this.#reader = readerOf(sides.connection, progress);
   }
 
-  /** Prints each key that differs. */
+  /** Prints each key that differs, and what it does not compare. Then it counts the keys. */
   async run(): Promise<void> {
+    for (const text of await this.#compareAll(true)) this.#progress.say(text);
+    if (this.differing > 0) return;
+    await demandSameCounts({ ...this.#sides, catchUp: () => this.#catchUp() }, this.#progress);
+  }
+
+  /** Only prints each key that differs. A second call compares just the keys that the first left undecided. */
+  async runOnContents(): Promise<void> {
+    this.#only = this.undecided > 0 && this.undecided <= UNDECIDED_MAX ? this.#undecided : null;
+    [this.#undecided, this.undecided] = [new Map(), 0];
+    await this.#compareAll(false);
+  }
+
+  /** Returns the notes on what it has left out. */
+  async #compareAll(withSettings: boolean): Promise<Set<string>> {
     await this.#catchUp();
     const notes = new Set<string>();
     for await (const source of this.#sides.origin.keys()) {
-      const carriers = this.#carriersFor(source);
+      const carriers = this.#carriersFor(source, withSettings);
       for (const compare of carriersIn(carriers)) {
         await compare();
         assert(this.#suspects.size === 0, 'internal', 'a comparison has left a suspect unsettled');
       }
       notes.add(leftOutText('the comparison', carriers));
     }
-    for (const text of notes) this.#progress.say(text);
-    if (this.differing > 0) return;
-    await demandSameCounts({ ...this.#sides, catchUp: () => this.#catchUp() }, this.#progress);
-  }
-
-  /** Like `run`, for only the streams of the source. */
-  async runOnStreams(): Promise<void> {
-    for await (const source of this.#sides.origin.keys()) {
-      for (const { index } of source.databases) {
-        const space = await this.#select(source, index);
-        await this.#compare(space, batchesOf(source.reader, source.reader.streams()), 0);
-        await this.#settle(space);
-      }
-    }
+    return notes;
   }
 
   /** A standby's users take effect only later. */
-  #carriersFor(source: OriginKeys): Carriers<() => Promise<void>> {
+  #carriersFor(source: OriginKeys, withSettings: boolean): Carriers<() => Promise<void>> {
     const { cluster } = source;
     return {
-      settings: cluster ? () => this.#compareSettings(cluster) : 'left-out',
+      settings: cluster && withSettings ? () => this.#compareSettings(cluster) : 'left-out',
       users: 'left-out',
-      holding: ({ name, comparison }) => {
+      holding: (part) => {
+        const { comparison } = part;
         if (!cluster || comparison === null) return 'left-out';
         return comparison.form === 'listed'
-          ? () => this.#compareListed(name, comparison, cluster)
-          : () => this.#comparePaged(name, comparison, cluster);
+          ? () => this.#compareListed(part, comparison, cluster)
+          : () => this.#comparePaged(part, comparison, cluster);
       },
       keys: () => this.#compareKeys(source),
       leases: 'with-keys',
@@ -141,10 +153,11 @@ export class Comparison {
 
   /** Compares a holding with few items. The cluster may have items of its own. */
   async #compareListed(
-    name: string,
+    part: Holding,
     comparison: ListedComparison,
     source: ClusterConnection,
   ): Promise<void> {
+    const { name } = part;
     const list = (cluster: ClusterConnection) => converse(comparison.list(serverOf(cluster)));
     const { connection } = this.#sides;
     const [wanted, held] = [await list(source), await list(connection)];
@@ -161,6 +174,7 @@ export class Comparison {
     }
     await this.#settle({
       name,
+      part,
       inSource: async () => digestsIn((await list(source)) ?? wanted),
       inCluster: async () => digestsIn((await list(connection)) ?? held),
     });
@@ -174,6 +188,7 @@ export class Comparison {
       const held = Number(textOf((await demand(connection, [['DBSIZE']]))[0]!));
       if (total === 0 && held === 0) continue;
       const space = await this.#select(source, database);
+      if (await this.#settleOnly(space)) continue;
       await this.#compare(space, batchesOf(source.reader), total);
       await this.#findSurplus(space, source, held);
       await this.#settle(space);
@@ -185,6 +200,7 @@ export class Comparison {
     await source.select(database);
     return {
       name: database === 0 ? null : `database ${database}`,
+      part: 'keys',
       inSource: async (keys) => {
         const digests = await digestsOf(source.reader, keys);
         return new Map([...digests].filter(([, digest]) => !this.#skips(digest)));
@@ -207,7 +223,7 @@ export class Comparison {
         }
         this.keys++;
         if (key.length > KEY_BYTES_MAX) {
-          this.#report(`${key.slice(0, LONG_KEY_BYTES_SHOWN)}...`, 'key over 64 KiB', space.name);
+          this.#report(`${key.slice(0, LONG_KEY_BYTES_SHOWN)}...`, 'key over 64 KiB', space);
         } else if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
       }
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
@@ -229,10 +245,11 @@ export class Comparison {
   }
 
   async #comparePaged(
-    name: string,
+    part: Holding,
     comparison: PagedComparison,
     source: ClusterConnection,
   ): Promise<void> {
+    const { name } = part;
     const { connection } = this.#sides;
     const [probe] = await source.send([comparison.probe]);
     if (isUnknownCommand(probe!)) return;
@@ -243,9 +260,11 @@ export class Comparison {
       digestsIn(await converse(comparison.stampsOf(serverOf(cluster), [...keys])));
     const space = {
       name: comparison.space,
+      part,
       inSource: reading(source),
       inCluster: reading(connection),
     };
+    if (await this.#settleOnly(space)) return;
     await this.#compare(space, pagesOf(comparison, source), 0);
     for await (const held of pagesOf(comparison, connection)) {
       const wanted = await space.inSource(held.keys());
@@ -255,7 +274,15 @@ export class Comparison {
     await this.#settle(space);
   }
 
-  async #settle({ name, inSource, inCluster }: Space): Promise<void> {
+  /** Returns false if the run is not limited to some keys. */
+  async #settleOnly(space: Space): Promise<boolean> {
+    for (const key of this.#only?.get(space.name) ?? []) this.#suspects.add(key);
+    await this.#settle(space);
+    return this.#only !== null;
+  }
+
+  async #settle(space: Space): Promise<void> {
+    const { name, inSource, inCluster } = space;
     const suspects = this.#suspects;
     if (suspects.size === 0) return;
     const changing = new Set<string>();
@@ -269,18 +296,29 @@ export class Comparison {
       for (const key of suspects) {
         const isSame = (one: Digests, other: Digests): boolean =>
           differenceOf(one.get(key), other.get(key)) === null;
-        if (isSame(wantedBefore, got) || isSame(wanted, got)) suspects.delete(key);
+        const isEqual = isSame(wantedBefore, got) || isSame(wanted, got);
+        if (isEqual || this.#mayHaveLeftLease(wanted.get(key), got.get(key))) suspects.delete(key);
         else if (!isSame(wantedBefore, wanted) || !isSame(gotBefore ?? got, got)) changing.add(key);
       }
     }
+    const undecided = this.#undecided.get(name) ?? [];
+    this.#undecided.set(name, undecided);
     for (const key of suspects) {
-      if (changing.has(key)) this.undecided++;
-      else this.#report(key, differenceOf(wanted.get(key), got!.get(key))!, name);
+      if (!changing.has(key))
+        this.#report(key, differenceOf(wanted.get(key), got!.get(key))!, space);
+      else if (++this.undecided <= UNDECIDED_MAX) undecided.push(key);
       const type = this.#sides.origin.skipsModuleData === false ? wanted.get(key)?.type : undefined;
       if (type !== undefined && isModuleType(type))
         this.#note(SKIP_ADVICE, `Redis has keys of modules. ${SKIP_ADVICE}`);
     }
     suspects.clear();
+  }
+
+  /** A key gets an expiry of its own if its lease lies in another group. The operator may have accepted that. */
+  #mayHaveLeftLease(wanted: Digest | undefined, got: Digest | undefined): boolean {
+    if (!accountOf(this.#progress).allows('leased keys') || !got?.expiry) return false;
+    const isEarlier = got.expiry.leftMs < (wanted?.expiry?.leftMs ?? Infinity);
+    return isEarlier && differenceOf(wanted, got) === 'another expiry';
   }
 
   #skips({ type }: Digest): boolean {
@@ -295,9 +333,10 @@ export class Comparison {
     );
   }
 
-  #report(key: string, difference: string, place: string | null): void {
+  #report(key: string, difference: string, { name: place, part }: Space): void {
     const cells = [printable(latin1Bytes(key)), difference, ...(place === null ? [] : [place])];
     this.differing++;
+    this.differingParts.set(part, (this.differingParts.get(part) ?? 0) + 1);
     this.#progress.print(cells.join('\t'));
   }
 
@@ -306,11 +345,8 @@ export class Comparison {
   }
 }
 
-export async function* batchesOf(
-  reader: KeyReader,
-  batches: AsyncIterable<Batch> = reader.batches(latin1Bytes('*')),
-): AsyncGenerator<Digests> {
-  for await (const batch of batches) {
+export async function* batchesOf(reader: KeyReader): AsyncGenerator<Digests> {
+  for await (const batch of reader.batches(latin1Bytes('*'))) {
     const digests: Digests = new Map();
     await addDigests(digests, reader, batch);
     yield digests;

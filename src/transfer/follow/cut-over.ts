@@ -16,6 +16,7 @@ import { demandFitToOpen, demandNotEmptied } from '../safety/second-check.ts';
 import { SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
 import { failureOf } from '../switch-over/messages.ts';
+import { type Contents, demandSameContents, untilCompared } from './contents.ts';
 import type { Fence } from './fence.ts';
 import type { Followed, Unsealed } from './origin.ts';
 
@@ -37,8 +38,10 @@ export async function demandNoStandby({ origin, fence }: Sides): Promise<void> {
 
 export interface CutOverOptions {
   readonly timeoutMs: number;
-  /** This check runs once the counts agree, and throws to keep the cluster closed. */
-  readonly checkValues: () => Promise<void>;
+  /** It runs if the importer has not compared the keys, or if they are few. */
+  readonly contents: Contents;
+  /** This step comes after all checks, and may throw to keep the cluster closed. */
+  readonly lastStep?: () => Promise<void>;
   /** Whether a mark is of this kind of source. A forced cut-over can tell no more than that. */
   readonly isOwnKind: (mark: Mark) => boolean;
 }
@@ -48,14 +51,17 @@ export async function cutOver(
   fence: Fence,
   origin: Unsealed | null,
   progress: Progress,
-  { timeoutMs, checkValues, isOwnKind }: CutOverOptions,
+  { timeoutMs, contents, lastStep, isOwnKind }: CutOverOptions,
 ): Promise<void> {
   if (origin === null) await noteLimits(fence, progress);
   const check = async (): Promise<void> => {
     const sides = { origin: origin!, fence };
+    // A repair may still change the counts.
+    const found = await untilCompared(sides, progress, timeoutMs);
     await demandFitToOpen({ ...sides, catchUp: () => catchUp(sides, timeoutMs, 'no cut-over') });
     await demandRoom(fence, null, progress);
-    await checkValues();
+    await demandSameContents(sides, found, contents, progress);
+    await lastStep?.();
   };
   const wording = { source: origin ?? SOME_SOURCE, target: fence };
   const seen = await drive(

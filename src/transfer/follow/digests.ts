@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { chunkedTypeNamed, wholeTypeNamed } from '../../core/apply/data-types.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { KeyChanged } from '../pages.ts';
-import type { Part, StreamPart } from '../parts.ts';
+import { type Part, type StreamPart, whyAltered } from '../parts.ts';
 import { type Batch, CHANGED, type Expiry, type KeyReader } from '../reader.ts';
 
 /** Redis before 7 tells only the remaining time. */
@@ -14,12 +14,16 @@ const EXPIRY_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 const SKETCH = { MAGIC: 'HYLL', CACHE_AT: 8, HEADER_BYTES: 16 };
 const PLAIN_BYTES_MAX = 256;
 
+const NEVER = (_key: string): boolean => false;
+
 type Word = Uint8Array | string | number | null;
 
 export interface Digest {
   readonly type: string;
   readonly value: string;
   readonly expiry: Expiry | null;
+  /** How a cluster would change the value, as by rounding a number. No copy is then equal to it. */
+  readonly altered?: string | null;
 }
 
 /** The digests by key, with one character for each byte. */
@@ -31,6 +35,7 @@ export function differenceOf(wanted: Digest | undefined, got: Digest | undefined
   if (got === undefined) return 'missing in the cluster';
   if (wanted.type !== got.type) return 'another type';
   if (wanted.value !== got.value) return 'another value';
+  if (wanted.altered && !got.altered) return wanted.altered;
   return isSameExpiry(wanted.expiry, got.expiry) ? null : 'another expiry';
 }
 
@@ -43,16 +48,28 @@ function isSameExpiry(one: Expiry | null, other: Expiry | null): boolean {
   return Math.abs(endOf(one) - endOf(other)) <= REMAINING_TOLERANCE_MS;
 }
 
-export async function digestsOf(reader: KeyReader, keys: Iterable<string>): Promise<Digests> {
+/** Reading a large key ends early once `isStale` says that it has changed. */
+export async function digestsOf(
+  reader: KeyReader,
+  keys: Iterable<string>,
+  isStale = NEVER,
+): Promise<Digests> {
   const digests: Digests = new Map();
   const names = [...keys].map((key) => Buffer.from(key, 'latin1'));
-  for await (const batch of reader.batchesOf(names)) await addDigests(digests, reader, batch);
+  for await (const batch of reader.batchesOf(names))
+    await addDigests(digests, reader, batch, isStale);
   return digests;
 }
 
-export async function addDigests(digests: Digests, reader: KeyReader, batch: Batch): Promise<void> {
+export async function addDigests(
+  digests: Digests,
+  reader: KeyReader,
+  batch: Batch,
+  isStale = NEVER,
+): Promise<void> {
   for (const { key, parts, expiry } of batch.items) {
-    digests.set(latin1(key), { type: parts[0]!.type, value: digestOf(parts), expiry });
+    const [{ type }, altered] = [parts[0]!, whyAltered(parts[0]!)];
+    digests.set(latin1(key), { type, value: digestOf(parts), expiry, altered });
   }
   const unread = (key: Uint8Array, type: string, reason: string): void => {
     // A key that was changing equals nothing.
@@ -63,7 +80,10 @@ export async function addDigests(digests: Digests, reader: KeyReader, batch: Bat
   for (const { key, type, parts } of batch.large) {
     const sum = new Sum();
     try {
-      for await (const part of parts) sum.add(part);
+      for await (const part of parts) {
+        if (isStale(latin1(key))) throw new KeyChanged();
+        sum.add(part);
+      }
       const expiry = await reader.expiryOf(key);
       if (expiry !== 'gone') digests.set(latin1(key), { type, value: sum.end(), expiry });
     } catch (error) {

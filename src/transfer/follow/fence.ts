@@ -15,6 +15,7 @@ import { type FollowReport, readFollowReport } from '../../core/features/follow/
 import { awaitBuilds, type Declaration, isAlias } from '../../core/features/search/declarations.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
+import { type ComparisonState, comparisonIn } from '../../core/switch-over/marks.ts';
 import {
   fieldsIn,
   type GroupStatus,
@@ -74,8 +75,9 @@ export class Fence {
   source: Named = SOME_SOURCE;
   /** The API that this command moves keys into. Statuses leave out a move into the other one. */
   api: MovedApi = 'all';
+  /** Returns a new connection in Redis' protocol, which the caller closes. */
+  readonly connect: () => ClusterConnection;
   readonly #client: ApexClient;
-  readonly #connect: () => ClusterConnection;
   /** The importers that have begun through this fence, since it last opened the cluster. */
   readonly #importers = new Set<string>();
   /** Whether the cluster has shown a feature level at which this version serves. */
@@ -87,7 +89,7 @@ export class Fence {
     { name, reach }: ReturnType<typeof namesOf>,
   ) {
     this.#client = client;
-    this.#connect = connect;
+    this.connect = connect;
     this.name = name;
     this.reach = reach;
   }
@@ -156,6 +158,11 @@ export class Fence {
     const fields = await this.#fieldsOf(0);
     const report = readFollowReport(latin1Bytes(fields.get('report') ?? ''));
     return report && { ...report, now: Number(fields.get('time')) };
+  }
+
+  /** Returns how far the importer has compared the contents, or null if it does not. */
+  async comparison(): Promise<ComparisonState | null> {
+    return comparisonIn((await this.#fieldsOf(0)).get('position')!);
   }
 
   /**
@@ -251,13 +258,13 @@ export class Fence {
 
   /** Only a connection in Redis' protocol can ask a node for INFO. */
   async info(): Promise<RespReply> {
-    const connection = this.#connect();
+    const connection = this.connect();
     return (await connection.send([['INFO']]).finally(() => connection.close()))[0]!;
   }
 
   /** Returns no declarations if the user may not list them. */
   async searchIndexes(): Promise<Declaration[]> {
-    const connection = this.#connect();
+    const connection = this.connect();
     return (await declarationsAt(sendingTo(connection)).finally(() => connection.close())) ?? [];
   }
 

@@ -16,7 +16,12 @@ import { EXIT } from '../../base/exit.ts';
 import { readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import type { Words } from '../../core/features/talk.ts';
-import { type Mark, type Marks, positionOf } from '../../core/switch-over/marks.ts';
+import {
+  type ComparisonState,
+  type Mark,
+  type Marks,
+  positionOf,
+} from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { Batcher, type BatchSender, type Refusal, refusalIn, type Units } from '../batcher.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
@@ -36,6 +41,9 @@ export class GroupWriter implements BatchSender {
   storedUnits = 0;
   /** Each batch gets a higher revision than this. */
   revisionFloor = 0;
+  /** Each batch stores the state that this returns when the batch is sent. */
+  comparison: () => ComparisonState | null = () => null;
+  #sentComparison = 'null';
   readonly #fence: Fence;
   readonly #attempt: string;
   /** The latest marks, including those of units that are on their way. */
@@ -72,6 +80,15 @@ export class GroupWriter implements BatchSender {
     this.batcher.seam();
   }
 
+  /** The number of units so far, including those that are on their way. */
+  get units(): number {
+    return this.storedUnits + this.#unstored.length;
+  }
+
+  get hasNewComparison(): boolean {
+    return JSON.stringify(this.comparison()) !== this.#sentComparison;
+  }
+
   endUnit(mark: Mark | null, work = 0): void {
     if (mark !== null) {
       const before = this.#marks.get(mark.source) ?? mark;
@@ -84,7 +101,9 @@ export class GroupWriter implements BatchSender {
 
   head({ from, to }: Units): Words[] {
     const floor = this.revisionFloor === 0 ? [] : [this.revisionFloor];
-    const position = positionOf(this.#marksAt(to));
+    const comparison = this.comparison();
+    this.#sentComparison = JSON.stringify(comparison);
+    const position = positionOf(this.#marksAt(to), comparison);
     return [['FOLLOW', 'APPLY', this.group, this.#attempt, from, to, position, ...floor]];
   }
 

@@ -32,11 +32,12 @@ export class Lag {
     this.#progress = progress;
   }
 
-  /** `tips` is null if the source does not answer. */
+  /** `tips` is null if the source does not answer. `more` ends the line. */
   show(
     groups: readonly Pick<GroupStatus, 'marks'>[],
     tips: readonly Tip[] | null,
     askedAt: number,
+    more = '',
   ): void {
     const samples = this.#samples;
     const now = performance.now();
@@ -55,7 +56,7 @@ export class Lag {
     if (behind === 0) this.currentAt = askedAt;
     const seconds = (now - (samples[0]?.at ?? now)) / 1000;
     this.isClose = behind === 0 || (samples.length < waiting && seconds <= CLOSE_SECONDS);
-    this.#progress.show(`lag: ${this.#distanceText(behind)}, ${seconds.toFixed(1)} s`, 0, 0);
+    this.#progress.show(`lag: ${this.#distanceText(behind)}, ${seconds.toFixed(1)} s${more}`, 0, 0);
     if (samples.length < SAMPLES_MAX) samples.push({ tips: tips!, askedAt, at: now });
   }
 }

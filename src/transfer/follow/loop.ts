@@ -9,19 +9,21 @@
  * 4. The source may be secured at any time, and may then refuse the importer. So the loop reviews the
  *    source's logins before the target is closed, every second, and after a failure.
  * 5. A cut-over refuses a target that lacks room. The loop warns of that as soon as it is so.
+ * 6. An attempt that compares contents has caught up only once it has read all keys, so that a cut-over is short.
  */
 
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
 import { EXIT } from '../../base/exit.ts';
-import { bytesBehind, type Tip } from '../../core/switch-over/marks.ts';
+import type { ComparisonState, Tip } from '../../core/switch-over/marks.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, Overtaken, TransferFailure } from '../failure.ts';
 import { type Counts, countsOf } from '../safety/counts.ts';
 import { lackOfRoom, type Memory, memoryOf } from '../safety/eviction.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
 import type { SourceWatch } from '../safety/secured-sources.ts';
+import { leftText } from './contents.ts';
 import type { Fence } from './fence.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { Lag } from './lag.ts';
@@ -59,7 +61,19 @@ export interface Feed {
   setbackOf(error: unknown): Setback | null;
 }
 
+/** Compares the contents of both sides while changes stream (contents.ts). */
+export interface Comparer {
+  /** It is null while the keys cannot be compared. */
+  readonly state: ComparisonState | null;
+  /** Whether every key was read at least once. */
+  readonly hasScanned: boolean;
+  /** It ends only by throwing. */
+  run(): Promise<never>;
+}
+
 export interface Attempt {
+  /** Without one, the cut-over compares the contents itself. */
+  readonly comparer?: Comparer;
   /** Copies the source or resumes, and returns the streams of changes. They end only by throwing. */
   start(): Promise<Promise<unknown>[]>;
   /** Returns the ends of the source's histories, or null if the source does not answer. */
@@ -166,12 +180,19 @@ class Importer {
   async #stream(attempt: Attempt, sink: CommandSink, signal: AbortSignal): Promise<void> {
     const streams = await attempt.start();
     [this.#needsSnapshot, this.#said] = [false, ''];
+    const { comparer } = attempt;
+    if (comparer !== undefined) {
+      sink.storeComparison(() => comparer.state);
+      streams.push(comparer.run());
+    }
     const advancing = every(TICK_MS, signal, () => sink.advance());
     const foreseeing = every(ROOM_MS, signal, () => this.#checkRoom(attempt));
     const lag = new Lag(this.#progress, this.#feed.origin.distanceText);
     let isConfirmed = false;
     const confirming = every(TICK_MS, signal, async () => {
-      if (lag.isClose && !isConfirmed) isConfirmed = await this.#confirm(attempt, sink, signal);
+      const isComparing = comparer?.hasScanned === false && comparer.state !== null;
+      if (lag.isClose && !isConfirmed && !isComparing)
+        isConfirmed = await this.#confirm(attempt, sink, signal);
     });
     await Promise.race([
       advancing,
@@ -194,13 +215,7 @@ class Importer {
       if (latest === null) throw new TransferFailure(EXIT.UNAVAILABLE, `${name} does not answer.`);
       return [...latest];
     };
-    const catchUp = async (): Promise<void> => {
-      for (let wanted = await tips(); ; await sleep(TICK_MS / 4, null, { signal })) {
-        const behind = bytesBehind(sink.stored, wanted);
-        if (behind === 0) return;
-        if (behind === null) wanted = await tips();
-      }
-    };
+    const catchUp = () => sink.untilStored(tips, signal);
     const origin = { name, tips, heldCounts, counts: () => attempt.counts() };
     try {
       await demandSameCounts({ origin, fence: this.#fence, catchUp }, this.#progress);
@@ -237,7 +252,8 @@ class Importer {
       const askedAt = performance.now();
       const tips = await attempt.tips();
       if (signal.aborted) return;
-      lag.show(sink.stored, tips, askedAt);
+      const state = attempt.comparer?.state;
+      lag.show(sink.stored, tips, askedAt, state?.left ? `; ${leftText(state)}` : '');
       this.#heartbeat.update(tips !== null, lag.currentAt);
     });
   }

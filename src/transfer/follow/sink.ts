@@ -5,12 +5,20 @@
  * reached, so a source may start again at the lowest mark of all groups.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { forgetPops } from '../../core/features/redelivery/holding.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { RespReply, Word } from '../../core/protocol/resp/client.ts';
-import { type Mark, type Span, spanOf } from '../../core/switch-over/marks.ts';
+import {
+  bytesBehind,
+  type ComparisonState,
+  type Mark,
+  type Span,
+  spanOf,
+  type Tip,
+} from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';
@@ -21,6 +29,8 @@ import { randomName } from '../switch-over/drive.ts';
 import { converse } from '../talk.ts';
 import { type Fence, isRefusal } from './fence.ts';
 import { GroupWriter, type PartialMark } from './group-writer.ts';
+
+const POLL_MS = 10;
 
 export class CommandSink {
   readonly fence: Fence;
@@ -138,6 +148,11 @@ export class CommandSink {
       });
   }
 
+  /** From now on, group 0 stores what `state` returns together with its position. */
+  storeComparison(state: () => ComparisonState | null): void {
+    this.#writers[CATALOG_GROUP]!.comparison = state;
+  }
+
   /** Whatever is sent from now on gets a higher revision. */
   raiseRevision(floor: number): void {
     for (const writer of this.#writers)
@@ -206,6 +221,7 @@ export class CommandSink {
         const isRenamed = own?.offset === mark.offset && own.history !== mark.history;
         if (isRenamed || !this.has(writer.group, mark)) writer.endUnit(mark);
       }
+      if (writer.hasNewComparison) writer.endUnit(null);
     }
     this.flush();
   }
@@ -213,6 +229,23 @@ export class CommandSink {
   async room(): Promise<void> {
     await Promise.all(this.#writers.map(({ batcher }) => batcher.room()));
     this.isFull = false;
+  }
+
+  /** Waits until every group has stored all that the source has now, and returns those tips. */
+  async untilStored(tips: () => Promise<readonly Tip[]>, signal: AbortSignal) {
+    for (let wanted = await tips(); ; await sleep(POLL_MS, null, { signal })) {
+      const behind = bytesBehind(this.stored, wanted);
+      if (behind === 0) return wanted;
+      if (behind === null) wanted = await sleep(10 * POLL_MS, null, { signal }).then(tips);
+    }
+  }
+
+  /** Waits for the units so far. Unlike `drain`, it also ends while others keep adding units. */
+  async untilConfirmed(signal: AbortSignal): Promise<void> {
+    const units = this.#writers.map((writer) => writer.units);
+    this.flush();
+    while (this.#writers.some(({ group, storedUnits }) => storedUnits < units[group]!))
+      await sleep(POLL_MS, null, { signal });
   }
 
   /** Waits until these groups, by default all, have stored every unit and the latest marks. */

@@ -54,8 +54,8 @@ export async function loadSnapshot(
   return keys;
 }
 
-function* commandsOf(
-  { part, expiresAt, end }: KeyRecord,
+export function* commandsOf(
+  { part, expiresAt, end }: Pick<KeyRecord, 'part' | 'expiresAt' | 'end'>,
   collection: CollectionCommands,
 ): Generator<Template> {
   // Time 0 would be in the past even for a group that holds back its expiry.

@@ -43,6 +43,13 @@ export interface Unit {
   readonly mark: Mark;
 }
 
+/** Returns units whose words stay valid while later ones are read. */
+export const copiesOf = (units: Iterable<Unit>): Unit[] =>
+  Array.from(units, ({ changes, mark }) => ({
+    changes: changes.map((change) => ({ ...change, args: change.args.copy() })),
+    mark,
+  }));
+
 /** The stream is damaged, or has a command that a cluster cannot carry out. */
 export class StreamFault extends Error {
   readonly offset: number;

@@ -46,9 +46,11 @@ import type { SourceWatch } from '../safety/secured-sources.ts';
 import { sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
 import { indexesOfRedis, type RedisIndexes, reportIndexGaps } from './index-definitions.ts';
+import { KeyComparer } from './key-comparer.ts';
 import { withExactTimes } from './old-expiry.ts';
 import type { Master, RedisOrigin } from './origin.ts';
 import { LinkLost, psyncRefusalOf, ReplicaLink } from './replica-link.ts';
+import { withWholeDocuments } from './rewrites.ts';
 
 const RETRY_MS = 250;
 
@@ -118,6 +120,7 @@ interface Terms extends Omit<Occasion, 'isFirst'>, Pick<Following, 'isForced'> {
 }
 
 class RedisAttempt implements Attempt {
+  readonly comparer: KeyComparer;
   readonly #origin: RedisOrigin;
   readonly #sink: CommandSink;
   readonly #progress: Progress;
@@ -135,6 +138,7 @@ class RedisAttempt implements Attempt {
     this.#sink = sink;
     this.#progress = progress;
     this.#note = notesOn(progress);
+    this.comparer = new KeyComparer(origin, sink, progress, terms.signal);
     terms.signal.addEventListener('abort', () => this.close());
   }
 
@@ -323,13 +327,16 @@ class RedisAttempt implements Attempt {
     return link;
   }
 
-  #filterFor({ source, address, isInCluster, isOld }: Master): Filter {
+  #filterFor({ source, address, isInCluster, isOld, hasOtherJson }: Master): Filter {
     const hasLibraries = source === this.#masters[0]!.source;
     return (all) => {
-      const units = isInCluster ? ofOneMaster(all, hasLibraries) : all;
-      return isOld
-        ? this.#origin.using(address, (redis) => withExactTimes(unswapped(units), redis))
-        : units;
+      const own = isInCluster ? ofOneMaster(all, hasLibraries) : all;
+      const units = this.comparer.changed.noting(source, own);
+      if (!isOld && !hasOtherJson) return units;
+      return this.#origin.using(address, async (redis) => {
+        const timed = isOld ? await withExactTimes(unswapped(units), redis) : units;
+        return hasOtherJson ? withWholeDocuments(timed, redis) : timed;
+      });
     };
   }
 

@@ -14,7 +14,7 @@ import {
 } from '../../core/features/replayed/stream-words.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { argumentsOf } from '../batcher.ts';
-import type { Unit } from '../follow/units.ts';
+import { copiesOf, type Unit } from '../follow/units.ts';
 import type { Source } from './source.ts';
 
 const [MISSING, LASTING] = [-2n, -1n];
@@ -28,10 +28,7 @@ interface Place {
 
 /** Returns copies of the units, with the absolute times at their ends. */
 export async function withExactTimes(units: Iterable<Unit>, source: Source): Promise<Unit[]> {
-  const copies = Array.from(units, ({ changes, mark }) => ({
-    changes: changes.map((change) => ({ ...change, args: change.args.copy() })),
-    mark,
-  }));
+  const copies = copiesOf(units);
   const places = copies.flatMap((unit) => unit.changes.flatMap((change) => placesOf(change, unit)));
   for (const [database, own] of Map.groupBy(places, (place) => place.database)) {
     await source.select(database);

@@ -52,7 +52,11 @@ export interface Master {
   readonly isInCluster: boolean;
   /** Before Redis 7, the stream has times to live instead of absolute times. */
   readonly isOld: boolean;
+  /** The server has Valkey's JSON module, which is named `json`. That of Redis is `ReJSON`. */
+  readonly hasOtherJson: boolean;
 }
+
+type Traits = Pick<Master, 'isOld' | 'hasOtherJson'>;
 
 /** Only the history of a Redis is named by 40 hexadecimal digits. */
 export const isOfRedis = ({ history }: Mark): boolean => /^[\da-f]{40}$/.test(history);
@@ -205,17 +209,25 @@ export class RedisOrigin implements Origin {
 
   async *keys(): AsyncGenerator<OriginKeys> {
     for (const { address } of await this.masters()) {
-      const source = this.connect(address);
-      try {
-        const { first, others } = await source.open(this.access.password);
-        yield {
-          databases: [first, ...others],
-          reader: source.reader({ note: () => {} }),
-          select: (database) => source.select(database),
-        };
-      } finally {
-        source.close();
-      }
+      using server = await this.keysAt(address);
+      yield server;
+    }
+  }
+
+  /** Reads through a connection of its own. */
+  async keysAt(address: Address): Promise<OriginKeys & Disposable> {
+    const source = this.connect(address);
+    try {
+      const { first, others } = await source.open(this.access.password);
+      return {
+        databases: [first, ...others],
+        reader: source.reader({ note: () => {} }),
+        select: (database) => source.select(database),
+        [Symbol.dispose]: () => source.close(),
+      };
+    } catch (error) {
+      source.close();
+      throw error;
     }
   }
 
@@ -289,10 +301,12 @@ export class RedisOrigin implements Origin {
   }
 
   async #mastersBy(address: Address, hops: number): Promise<Master[]> {
-    const info = infoIn(await this.#ask(address, ['INFO']));
+    const reply = await this.#ask(address, ['INFO']);
+    const info = infoIn(reply);
     this.#role ??= info.get('role') === 'master' ? 'master' : 'replica';
     const isOld = Number.parseInt(info.get('redis_version') ?? '7', 10) < 7;
-    if (info.get('cluster_enabled') === '1') return await this.#clusterMasters(address, isOld);
+    const traits = { isOld, hasOtherJson: /^module:name=json,/m.test(textOf(reply)!) };
+    if (info.get('cluster_enabled') === '1') return await this.#clusterMasters(address, traits);
     if (info.get('role') !== 'master') {
       const master = { host: info.get('master_host'), port: Number(info.get('master_port')) };
       if (hops > 0 && master.host) return await this.#mastersBy(master as Address, hops - 1);
@@ -305,10 +319,10 @@ export class RedisOrigin implements Origin {
       return Number(port) > 0 ? [{ host: host!, port: Number(port) }] : [];
     });
     this.#remember([address, ...replicas]);
-    return [{ source: 'redis', address, isInCluster: false, isOld }];
+    return [{ source: 'redis', address, isInCluster: false, ...traits }];
   }
 
-  async #clusterMasters(asked: Address, isOld: boolean): Promise<Master[]> {
+  async #clusterMasters(asked: Address, traits: Traits): Promise<Master[]> {
     const numberOf = (reply: RespReply | undefined): number => Number(textOf(reply!));
     const ranges = (await this.#ask(asked, ['CLUSTER', 'SLOTS'])).items
       .map(({ items: [first, last, ...nodes] }) => ({
@@ -328,7 +342,7 @@ export class RedisOrigin implements Origin {
     return [...byMaster.values()].map((own) => {
       const slots = own.map(({ first, last }) => `${first}-${last}`).join();
       const source = sha1Hex(latin1Bytes(slots)).slice(0, 12);
-      return { source, address: own[0]!.nodes[0]!, isInCluster: true, isOld };
+      return { source, address: own[0]!.nodes[0]!, isInCluster: true, ...traits };
     });
   }
 

@@ -3,6 +3,7 @@ import { describe } from 'node:test';
 import { systemTest } from '../harness/fixture.ts';
 import { latestRedis, oldRedis, referenceRedis, referenceValkey } from '../harness/redis-server.ts';
 import { chooseSeed, sized } from '../harness/size.ts';
+import { differences } from './differences.ts';
 import { followCluster, followIntoGroups, followServer } from './following.ts';
 import { moveJobs } from './jobs.ts';
 import { loseToEviction, loseToFlush, loseToFlushDb, loseToSlots } from './losses.ts';
@@ -14,7 +15,6 @@ import { moveSecured } from './secured.ts';
 import { spellings } from './spellings.ts';
 import { growCluster, promoteStandby } from './standby.ts';
 import { topologies } from './topologies.ts';
-import { trims } from './trims.ts';
 import { undoFlush } from './undo.ts';
 
 const FULL = { from: 'full' } as const;
@@ -78,7 +78,7 @@ describe('side by side', { concurrency: sized(5, 2, 1) }, () => {
     migrations,
     FULL,
   );
-  systemTest('trims: a stream that differs stops the cut-over', trims, FULL);
+  systemTest('differences: other contents are repaired, or stop the cut-over', differences, FULL);
   systemTest('modules: their keys stop a move, unless it is told to skip them', modules, FULL);
   systemTest("undo: the manual's steps bring back flushed jobs", undoFlush, FULL);
 });

@@ -51,7 +51,7 @@ test('a standby names such a key and goes on, and gets it once it is renamed', a
   expect(await target.run('DBSIZE')).toBe(2);
   expect(progress.lines.filter((line) => NOTE.test(line))).toHaveLength(1);
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
-    /counts 3 keys in database 0, and .* counts 2/,
+    /Missing or changed: keys \(1\)\. There was no switch-over/,
   );
 
   const old = new ClusterConnection([source.address()], TIMEOUT_MS, ANONYMOUS);

@@ -35,6 +35,7 @@ import { askYesOrNo } from '../terminal/question.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
 import { accountOf } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
+import { demandWhole } from '../transfer/failure.ts';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../transfer/safety/open-copy.ts';
 import { WrittenKeys } from '../transfer/safety/written-keys.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
@@ -274,6 +275,7 @@ async function restore(
         job.isDryRun,
         progress,
       );
+      if (!job.isDryRun) demandWhole(progress, 'The cluster is open, and has all the rest.');
     } else {
       const [pattern, database] = [Buffer.from(match), flags.db ?? null];
       const overwrites = flags.overwrite === true;

@@ -11,6 +11,7 @@ import type { Revocation } from '../../core/access/revoked-keys.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { CLOSED, type Exposure, exposureOf } from '../../transfer/safety/exposure.ts';
 import { asRecorded } from '../../transfer/safety/open-copy.ts';
 import { awaitingUsersOf, revocationsOf, usersOf } from '../contents.ts';
@@ -106,7 +107,10 @@ export async function addRevocations(
     progress.show('revoking certificates', at, all.length, String);
     const [reply] = (await target.ask(0, [['CERTIFICATE', 'REVOKE', digest, label]]))!;
     if (reply instanceof ApexError)
-      progress.say(`note: the key ${digest} is not revoked: ${reply.detail}`);
+      accountOf(progress).miss({
+        part: 'users',
+        text: `the key ${digest} is not revoked: ${reply.detail}`,
+      });
   }
 }
 

@@ -11,8 +11,10 @@ import { HOLDINGS } from '../../core/apply/features.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
+import { awaitBuilds, stalledText } from '../../core/features/search/declarations.ts';
+import { builtIndexesOf } from '../../core/features/search/holding.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { spanOf } from '../../core/switch-over/marks.ts';
+import { type Obstacle, spanOf } from '../../core/switch-over/marks.ts';
 import {
   isFollowing,
   isOfPromotion,
@@ -22,6 +24,7 @@ import {
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { MISSING_FLAG } from '../../transfer/account.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { notesOn, TransferFailure } from '../../transfer/failure.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
@@ -33,10 +36,12 @@ import {
   type Setback,
 } from '../../transfer/follow/loop.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
+import { PATHS } from '../../transfer/paths.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
 import { memoryOf, memoryOfStores, smallerHomeText } from '../../transfer/safety/eviction.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
+import { converse } from '../../transfer/talk.ts';
 import { usersInForce, usersOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
@@ -52,7 +57,9 @@ import { leftoversOf } from './leftovers.ts';
 import { LogQueue } from './log-queue.ts';
 import { guardedCluster } from './logins.ts';
 import { Mirror, type Mirroring, type Tail } from './mirror.ts';
+import { missAll } from './obstacles.ts';
 import type { ClusterOrigin } from './origin.ts';
+import { weaknessAt } from './settings.ts';
 import { awaitingIn, followUsers } from './users.ts';
 
 const RETRY_MS = 1000;
@@ -82,6 +89,9 @@ export class ClusterImporter {
   /** This importer's name at the target, once it has begun there. */
   #name: string | undefined;
   #tails: Tail[] = [];
+  #mirrors: readonly Mirror[] = [];
+  /** The texts of the obstacles that the importer has warned of. */
+  readonly #warned = new Set<string>();
   #isForced: boolean;
   /** Force is the operator's answer to a mismatch before the start, and not to a later one. */
   #hasFollowed = false;
@@ -100,7 +110,7 @@ export class ClusterImporter {
   }
 
   /** Returns once the target takes writes. */
-  run(): Promise<void> {
+  async run(): Promise<void> {
     useHelper();
     const feed: Feed = {
       origin: this.#origin,
@@ -108,10 +118,15 @@ export class ClusterImporter {
       open: (occasion) => this.#open(occasion),
       setbackOf: (error) => this.#setbackOf(error),
     };
-    return follow(feed, this.#fence, this.#progress).catch((error) => {
+    await follow(feed, this.#fence, this.#progress).catch((error) => {
       if (error instanceof WrongState) return this.#history.refuse(error.verdicts, this.#name);
       throw error;
     });
+    missAll(
+      this.#mirrors.flatMap(({ gaps }) => gaps),
+      PATHS.switchOver,
+      this.#progress,
+    );
   }
 
   #setbackOf(error: unknown): Setback | null {
@@ -171,6 +186,7 @@ export class ClusterImporter {
     return (sink: CommandSink): Attempt => ({
       counts: async (): Promise<Counts> => count(),
       start: () => this.#start(sink, signal),
+      obstacle: (lack) => this.#report(lack),
       memory: () => memoryOfStores(tails.map(({ replica }) => replica.state)),
       tips: async () => {
         const applied = tails.map(({ replica }) => replica.lastEntry);
@@ -195,10 +211,12 @@ export class ClusterImporter {
       cluster: this.#origin.source.cluster,
       tails: this.#tails,
       notes: this.#keyNotes,
+      onGaps: (gaps) => this.#warnOf(gaps),
       progress: this.#progress,
       seenSettings: this.#seenSettings,
     };
     const mirrors = this.#tails.map((tail) => new Mirror(shared, tail));
+    this.#mirrors = mirrors;
     const hasCopy = mirrors.every(({ mark }) => sink.spanOf(mark.source) !== null);
     if (areDiverged(verdicts)) {
       const cause = `${this.#origin.name} has gone back to an earlier state`;
@@ -260,6 +278,29 @@ export class ClusterImporter {
     if (state.settings!.featureLevel < SERVED_LEVEL_MIN)
       notes.push(`a cut-over needs feature level ${SERVED_LEVEL_MIN} in the source too`);
     for (const note of notes) this.#note(note, note);
+  }
+
+  #warnOf(gaps: readonly Obstacle[]): void {
+    for (const { text, part } of gaps.filter((it) => !this.#warned.has(it.text))) {
+      this.#warned.add(text);
+      const flag = part === undefined ? '' : ` without ${MISSING_FLAG} ${part}`;
+      this.#progress.say(`warning: a switch-over would be refused${flag}: ${text}`);
+    }
+  }
+
+  /** Stores what a switch-over would refuse in the standby itself. `lack` is its lack of room. */
+  async #report(lack: string | null): Promise<void> {
+    const [first] = this.#mirrors;
+    const [fence, states] = [this.#fence, this.#tails.map(({ replica }) => replica.state)];
+    const weakness = await weaknessAt(fence, states[0]!);
+    const [stalled] = await converse(awaitBuilds(states.flatMap(builtIndexesOf), fence.ask, null));
+    const ofIndex =
+      stalled === undefined ? [] : [{ text: stalledText(stalled, printable), isTolerated: false }];
+    this.#warnOf(ofIndex);
+    first!.report([
+      ...(lack === null ? ofIndex : [{ text: lack, isTolerated: false }]),
+      ...(weakness === null ? [] : [{ text: weakness, isTolerated: true }]),
+    ]);
   }
 
   readonly #keyNotes: KeyNotes = {

@@ -5,15 +5,18 @@
  * that it yields must reach the target, unless the target already has its effect.
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { viewOf } from '../../core/commands/collection.ts';
+import { type Collection, viewOf } from '../../core/commands/collection.ts';
+import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordAt } from '../../core/engine/stored-records.ts';
 import { isLease, type RecordView } from '../../core/engine/table/record.ts';
 import { POSITION_BYTES_MAX } from '../../core/features/follow/phases.ts';
+import type { Gap } from '../../core/features/gap.ts';
 import type { Write } from '../../core/features/holding.ts';
 import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/features/leases/leases.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
+import { KEY_BYTES_MAX } from '../../core/types.ts';
 import { expiryOf, opener } from '../contents.ts';
 import { fitsRequest, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
@@ -42,6 +45,22 @@ export interface KeyNotes {
   readonly onTooLong: (text: string) => void;
 }
 
+/** Whoever may read a standby's status gets these texts, so they name no key. */
+export function gapsOf(databases: readonly MirroredKeys[]): Gap[] {
+  const gaps = (part: Gap['part'], kind: 'oversized' | 'strays', text: string): Gap[] => {
+    const count = databases.reduce((sum, keys) => sum + keys[kind].size, 0);
+    return count === 0 ? [] : [{ part, count, text: `${text}. The importer's log names one` }];
+  };
+  return [
+    ...gaps('keys', 'oversized', 'the standby lacks keys or elements that are above a limit'),
+    ...gaps(
+      'leased keys',
+      'strays',
+      'keys lie in another group than their lease, which cannot renew them',
+    ),
+  ];
+}
+
 /** Mirrors the keys of one database. Names have one character for each byte. */
 export class MirroredKeys {
   readonly #state: StoreState;
@@ -52,6 +71,10 @@ export class MirroredKeys {
   /** The keys of each lease, and the lease of each such key. */
   readonly #attached = new Map<string, string[]>();
   readonly #holders = new Map<string, string>();
+  /** The keys that the target lacks, or has only in part. */
+  readonly oversized = new Set<string>();
+  /** The keys that the target has in another group than their lease. */
+  readonly strays = new Set<string>();
   #opener: { readonly clockOffset: number; readonly open: ReturnType<typeof opener> } | null = null;
 
   constructor(state: StoreState, database: number, ring: Ring, notes: KeyNotes) {
@@ -103,12 +126,20 @@ export class MirroredKeys {
   /** Remembers records that the target already has, without writing them. */
   adopt(records: Iterable<RecordView>): void {
     for (const record of records) {
-      if (!record.isTyped) continue;
+      if (!record.isTyped && record.keyBytes <= KEY_BYTES_MAX) continue;
       const key = keyOf(record);
-      const image = isLease(record) ? null : imageOf(this.#open(record));
-      if (image !== null) this.#images.set(latin1(key), image);
-      if (isLease(record)) this.#hold(key, record);
+      if (isTooLong(key)) this.#leaveOut(key, longKeyText(key, this.#database));
+      else if (isLease(record)) this.#hold(key, record);
+      else this.#adoptCollection(key, this.#open(record));
     }
+  }
+
+  #adoptCollection(key: Uint8Array, value: Collection): void {
+    const image = imageOf(value);
+    if (image !== null) this.#images.set(latin1(key), image);
+    // Only its commands tell whether a collection of this size has lost an element.
+    if (value.bytes > PAIR_BYTES_MAX)
+      for (const _ of this.#to(key, commandsOf({ key, value, expiresAt: null })));
   }
 
   /**
@@ -133,6 +164,7 @@ export class MirroredKeys {
         continue;
       }
       this.#images.delete(name);
+      this.oversized.delete(name);
       yield* this.#to(key, [['DEL', key]]);
       if (record !== null) leases.add(name);
     }
@@ -146,6 +178,7 @@ export class MirroredKeys {
     const expiresAt = ownTime === null ? null : Math.max(1, ownTime);
     if (!isTyped) {
       if (!isNew) this.#images.delete(latin1(key));
+      if (this.oversized.size > 0) this.oversized.delete(latin1(key));
       const value = bytes.subarray(valueAt, valueAt + valueBytes);
       return yield* commandsOf({ key, value, expiresAt });
     }
@@ -153,7 +186,9 @@ export class MirroredKeys {
     const [before, after] = [this.#images.get(name), imageOf(value)];
     if (after === null) this.#images.delete(name);
     else this.#images.set(name, after);
-    const edits = before && after && editsOf(key, value, before, after);
+    // A key that has lost an element is written anew, which shows whether it still has that.
+    const edits =
+      !this.oversized.delete(name) && before && after && editsOf(key, value, before, after);
     if (edits) {
       yield* edits;
       yield expiresAt === null ? ['PERSIST', key] : ['PEXPIREAT', key, expiresAt];
@@ -164,7 +199,10 @@ export class MirroredKeys {
   }
 
   *#release(name: string): Generator<Write> {
-    for (const attached of this.#attached.get(name) ?? []) this.#holders.delete(attached);
+    for (const attached of this.#attached.get(name) ?? []) {
+      this.#holders.delete(attached);
+      this.strays.delete(attached);
+    }
     this.#attached.delete(name);
     const key = latin1Bytes(name);
     yield* this.#to(key, [
@@ -193,7 +231,6 @@ export class MirroredKeys {
     ]);
     for (const stray of keys.filter((attached) => this.#groupOf(attached) !== group)) {
       const ownTime = recordAt(state, this.#database, stray)!.deadline - state.logTime;
-      this.#notes.onStray(stray);
       yield* this.#to(stray, [['PEXPIRE', stray, Math.max(1, Math.min(ms, ownTime))]]);
     }
   }
@@ -210,20 +247,29 @@ export class MirroredKeys {
     const names = keys.map((key) => latin1(key));
     this.#attached.set(latin1(lease), names);
     for (const name of names) this.#holders.set(name, latin1(lease));
+    for (const stray of keys.filter((key) => this.#groupOf(key) !== this.#groupOf(lease))) {
+      this.strays.add(latin1(stray));
+      this.#notes.onStray(stray);
+    }
     return keys;
   }
 
   *#to(key: Uint8Array, commands: Iterable<Words>): Generator<Write> {
     if (isTooLong(key)) {
       const isInSource = recordAt(this.#state, this.#database, key) !== null;
-      if (isInSource) this.#notes.onTooLong(longKeyText(key, this.#database));
+      if (isInSource) this.#leaveOut(key, longKeyText(key, this.#database));
       return;
     }
     const group = this.#groupOf(key);
     for (const words of commands) {
       if (fitsRequest(words, POSITION_BYTES_MAX)) yield [group, this.#database, words];
-      else this.#notes.onTooLong(largePairText(key, this.#database, 'that element'));
+      else this.#leaveOut(key, largePairText(key, this.#database, 'that element'));
     }
+  }
+
+  #leaveOut(key: Uint8Array, text: string): void {
+    this.oversized.add(latin1(key));
+    this.#notes.onTooLong(text);
   }
 
   #groupOf(key: Uint8Array): number {

@@ -23,7 +23,13 @@ import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { type Holding, type Mirrored, toAll, type Write } from '../../core/features/holding.ts';
 import type { Setting, SettingValue } from '../../core/setting-table.ts';
 import { entryOf } from '../../core/switch-over/history.ts';
-import type { GroupFacts, Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
+import type {
+  GroupFacts,
+  Mark,
+  Moment,
+  Obstacle,
+  StoredSettings,
+} from '../../core/switch-over/marks.ts';
 import { CATALOG, CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { argumentsOf, BATCH_WORK_MAX } from '../../transfer/batcher.ts';
@@ -36,8 +42,9 @@ import { hashText, type Replica } from '../replica.ts';
 import { mirroredUsers } from './catalog.ts';
 import { WrongState } from './history-check.ts';
 import { standbyOf } from './holdings.ts';
-import { type KeyNotes, type Leftovers, MirroredKeys } from './keys.ts';
+import { gapsOf, type KeyNotes, type Leftovers, MirroredKeys } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
+import { obstaclesOf } from './obstacles.ts';
 import { mirroredSettings, storedSettingsOf } from './settings.ts';
 
 const ROUND_CHANGES = 2000;
@@ -66,6 +73,8 @@ export interface Mirroring {
   /** The source's settings as this importer last saw them, also in earlier attempts. */
   readonly seenSettings: Map<Setting, SettingValue>;
   readonly notes: KeyNotes;
+  /** Hears of a group's gaps after each step. */
+  readonly onGaps: (gaps: readonly Obstacle[]) => void;
 }
 
 /** The `MirrorStep` of the holdings, with what the keys need for rules 1 and 4. */
@@ -101,6 +110,9 @@ export class Mirror {
   #whole: Moment;
   /** The facts of the positions that the target had at the start, by the index of their last entry. */
   readonly #expected: Map<number, GroupFacts>;
+  /** The mark of the last step, and the obstacles that the importer has found in the standby itself. */
+  #reached: Mark | null = null;
+  #ofStandby: readonly Obstacle[] = [];
 
   constructor(shared: Mirroring, tail: Tail) {
     const { sink, connection, tails } = shared;
@@ -140,6 +152,27 @@ export class Mirror {
     return { source: `${config.group}`, history, offset: appliedIndex, database: 0, facts };
   }
 
+  /** What the standby lacks of this group after the last step. */
+  get gaps(): Obstacle[] {
+    const ofHoldings = [...this.#holdings.values()].flatMap((it) => it.gaps?.() ?? []);
+    return obstaclesOf([...gapsOf(this.#keys), ...ofHoldings], this.#shared.progress);
+  }
+
+  /** Stores these obstacles with the position, even if the source is idle. */
+  report(obstacles: readonly Obstacle[]): void {
+    this.#ofStandby = obstacles;
+    if (this.#reached !== null) this.#sink.reach(this.#reach(this.#reached));
+  }
+
+  /** Returns the mark of a step whose writes are all made, with its obstacles. */
+  #reach(mark: Mark): Mark {
+    const { gaps } = this;
+    const obstacles = [...gaps, ...this.#ofStandby];
+    this.#reached = mark;
+    this.#shared.onGaps(gaps);
+    return obstacles.length === 0 ? mark : { ...mark, facts: { ...mark.facts!, obstacles } };
+  }
+
   /** Writes the replica to an empty target. `advance` gets the number of commands so far. */
   async copy(advance: (commands: number) => void): Promise<void> {
     const sink = this.#sink;
@@ -162,7 +195,7 @@ export class Mirror {
       sink.write(group, words, database);
       if (sink.isFull) await sink.room();
     }
-    sink.reach(this.mark);
+    sink.reach(this.#reach(this.mark));
   }
 
   /** Counts the keys that a copy brings besides those of the databases. */
@@ -181,6 +214,7 @@ export class Mirror {
     await this.#replayTo(Math.min(...this.#stored.map(({ offset }) => offset)));
     assert(this.canResume, 'internal', 'a replica has passed the position that it resumes from');
     for (const _ of await this.#writesOf({ kind: 'resume' }));
+    this.#sink.reach(this.#reach(this.mark));
     this.#whole = this.mark.facts!;
   }
 
@@ -282,7 +316,7 @@ export class Mirror {
   async #send(step: Step, work = 0): Promise<void> {
     const [sink, { mark }] = [this.#sink, this];
     const { revision, time } = this.#whole;
-    const facts = { ...mark.facts!, whole: { revision, time } };
+    const facts = { ...mark.facts!, whole: { revision, time }, obstacles: this.gaps };
     const partial = { ...mark, offset: mark.offset - 0.5, facts };
     const round = await this.#writesOf(step);
     sink.raiseRevision(this.#state.revision);
@@ -301,6 +335,7 @@ export class Mirror {
       sink.add(group, args, database);
       [commands, bytes] = [commands + 1, bytes + size];
     }
+    sink.beginUnit(this.#reach(mark));
     sink.endUnit(true, work);
     this.#whole = mark.facts!;
     assert(mark.offset === this.#state.appliedIndex, 'internal', 'a replica moved during a round');

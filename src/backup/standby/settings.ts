@@ -114,6 +114,12 @@ async function copy(sink: CommandSink, assignment: Assignment): Promise<void> {
   await askingThrough(sink.fence)(wordsToSet(assignment));
 }
 
+/** Names the settings that protect data less at the standby than in this replica of the source's group 0. */
+export async function weaknessAt(fence: Fence, first: StoreState): Promise<string | null> {
+  const held = await settingsIn(askingThrough(fence));
+  return weaknessText(differencesOf(valuesFrom(settingsOf(first)), held), fence);
+}
+
 interface Sides {
   /** The source's fence. */
   readonly old: Fence;

@@ -121,14 +121,14 @@ test('a large Bloom filter follows by its blocks, and whole once another has rep
   await ended();
 });
 
-test("the count of copied keys includes etcd's, apart from those with a lease", async () => {
+test("the count of copied keys includes etcd's, also those with a lease", async () => {
   const { source, target, progress, sides, follow, ended } = await start(1, 1);
   await source.run('SET plain 1');
   await etcd(source, 'lease/grant', { ID: 7, TTL: 600 });
   await Promise.all([putEtcd(source, 'a'), putEtcd(source, 'b'), putEtcd(source, 'leased', '', 7)]);
   await follow();
-  expect((await allOfEtcd(target)).kvs).toHaveLength(2);
-  expect(progress.lines).toContain('copied 3 keys; following the changes');
+  expect((await allOfEtcd(target)).kvs).toHaveLength(3);
+  expect(progress.lines).toContain('copied 4 keys; following the changes');
   await cutOverFrom(sides, progress, TIMEOUT_MS);
   await ended();
 });
@@ -172,7 +172,7 @@ test("a cut-over brings users, scripts, functions, indexes, leases and etcd's ke
   expect(await target.lease('{l}ock')).toBeGreaterThan(token);
 });
 
-test('a source opens again if the cut-over fails, and a promotion ends the leases', async () => {
+test('a source opens again if the cut-over fails, and a promotion ends our own leases', async () => {
   const { source, target, progress, sides, follow, caughtUp, ended } = await start(1, 1);
   await source.run('SET kept 1');
   await source.lease('lock', 'held');
@@ -199,7 +199,7 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   const { time } = await sides.fence.status(0);
   const ofLaterRestore = etcdRevisionAt(time + 2 * CLOCK_ERROR_MS, []);
   expect(Number(after.header.revision)).toBeLessThan(Math.min(ofLaterRestore, 1e14));
-  expect(after.kvs).toEqual(before.kvs!.filter(({ key }) => key === btoa('kept')));
+  expect(after.kvs).toEqual(before.kvs);
   expect(Number(after.header.revision)).toBeGreaterThan(Number(before.header.revision));
   expect(`${await target.run('AUDIT READ 0 9 promote')}`).toContain('PROMOTE');
   await source.run('DEL lock');

@@ -1,9 +1,16 @@
 /** Gives the switch-over machine (core/switch-over/step.ts) what it needs between two clusters. */
 
-import { applyToEtcd, etcdScanOf } from '../../core/features/etcd/standby.ts';
+import { etcdScanOf, restartLeases } from '../../core/features/etcd/standby.ts';
+import {
+  awaitBuilds,
+  declarationText,
+  stalledText,
+} from '../../core/features/search/declarations.ts';
+import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import { spanOf, type Tip } from '../../core/switch-over/marks.ts';
 import {
   followsOnly,
+  hasWholeCopy,
   isEnded,
   isFollowing,
   isOfPromotion,
@@ -12,23 +19,28 @@ import {
 } from '../../core/switch-over/status.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
+import { accountOf } from '../../transfer/account.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
+import { demandWhole } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { demandEqual } from '../../transfer/follow/contents.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import { keysOf } from '../../transfer/follow/scan.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
+import { PATHS } from '../../transfer/paths.ts';
 import { demandRoom, noteLimits } from '../../transfer/safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
 import { drive } from '../../transfer/switch-over/drive.ts';
-import { converse } from '../../transfer/talk.ts';
+import { converse, serverOf } from '../../transfer/talk.ts';
 import { demandComplete } from '../incomplete.ts';
 import { writerOf } from './holdings.ts';
 import type { Lookout } from './lookout.ts';
 import { isPartial } from './mirror.ts';
+import { missAll, storedObstacles } from './obstacles.ts';
 import type { ClusterOrigin } from './origin.ts';
 import { demandSafeSettings, noteSettings } from './settings.ts';
 import { announceUsers } from './users.ts';
@@ -51,8 +63,22 @@ export async function cutOverFrom(
   const comparison = new Comparison({ origin, fence, connection }, progress, timeoutMs);
   const compare = (writersRun: boolean) =>
     demandEqual(comparison, progress, { writersRun }).finally(() => connection.close());
+  let stalled: readonly string[] = [];
+  const told = new Set<string>();
+  const demandNoGaps = async (): Promise<void> => {
+    const obstacles = storedObstacles(await fence.statuses()).filter((it) => !told.has(it.text));
+    for (const { text } of obstacles) told.add(text);
+    missAll(obstacles, PATHS.switchOver, progress);
+    demandWhole(progress, 'There was no switch-over.');
+  };
   const check = async (): Promise<void> => {
-    await demandFitToOpen({ ...pair, catchUp: () => catchUp(pair, timeoutMs, 'no cut-over') }, old);
+    await accountForIndexes(pair, stalled, progress);
+    await demandNoGaps();
+    if (!accountOf(progress).allows('keys'))
+      await demandFitToOpen(
+        { ...pair, catchUp: () => catchUp(pair, timeoutMs, 'no cut-over') },
+        old,
+      );
     await demandRoom(fence, old, progress);
     await demandSafeSettings(pair, progress);
     if (comparison.undecided > 0) await compare(false);
@@ -78,6 +104,9 @@ export async function cutOverFrom(
   // In any other state the machine refuses, or finishes an earlier cut-over.
   if (isStandby && followsOnly(target, origin.source.cluster) && !source.some(isFollowing)) {
     await drive({ kind: 'catch-up' }, means, wording);
+    await demandNoGaps();
+    // A build may take long, so the source still takes writes meanwhile.
+    stalled = await fence.awaitIndexes(progress);
     // This comes before the seal, so the pause covers only the keys that have changed too fast for it.
     await compare(true);
   }
@@ -88,6 +117,20 @@ export async function cutOverFrom(
   );
   // One open group is enough to skip the check of the copy.
   if (seen.some(isEnded)) await demandNotEmptied(pair);
+}
+
+/** `stalled` names the target's indexes that wait for quota. That is no gap if they wait in the source too. */
+async function accountForIndexes(
+  { old, fence }: Pair,
+  stalled: readonly string[],
+  progress: Progress,
+) {
+  const [account, part] = [accountOf(progress), SEARCH_DECLARATIONS];
+  for (const it of await old.searchIndexes()) account.expect(part, declarationText(it, printable));
+  for (const it of await fence.searchIndexes()) account.bring(part, declarationText(it, printable));
+  const inSource = await converse(awaitBuilds(stalled, old.ask, null));
+  for (const name of stalled.filter((it) => !inSource.includes(it)))
+    account.miss({ part, text: stalledText(name, printable) });
 }
 
 export async function reopen({ origin, old, fence }: Pair, progress: Progress): Promise<void> {
@@ -143,7 +186,8 @@ export async function promote(promotion: Promotion, progress: Progress): Promise
     const hasEtcd =
       marksOf(statuses).some(({ facts }) => (facts?.etcdRevision ?? 0) > 0) ||
       (await fence.demand(etcdScanOf('', 1))).items.length > 1;
-    if (hasEtcd) await converse(applyToEtcd(writerOf(sink), floor, [['REVOKEALL']]));
+    if (hasEtcd)
+      await converse(restartLeases({ ...writerOf(sink), reader: serverOf(connection) }, floor));
   };
   const means = { target: fence, look: () => lookout.look(), check, endLeases, progress };
   const wording = { source: lookout, target: fence };
@@ -153,10 +197,15 @@ export async function promote(promotion: Promotion, progress: Progress): Promise
   for (const line of lossesOf(statuses)) progress.say(line);
   const advice = `If ${lookout.name} returns, keep clients away from it and run ${goBackText(wording)}`;
   progress.say(`promoted: ${fence.name} takes writes. ${advice}`);
+  // A promotion happens in an emergency, so its gaps change only its exit status.
+  missAll(storedObstacles(statuses), PATHS.promotion, progress);
+  if (!hasWholeCopy(statuses) || marksOf(statuses).some(isPartial))
+    accountOf(progress).miss({ part: 'keys', text: null, count: null, isAccepted: isForced });
+  demandWhole(progress, `${fence.name} takes writes all the same.`);
 }
 
 /**
- * Removes all leases with their keys, because the source may have granted them to others since (ADR
+ * Removes our own leases with their keys, because the source may have granted them to others since (ADR
  * 0035). Returns their number.
  */
 async function removeLeases(sink: CommandSink, connection: ClusterConnection): Promise<number> {

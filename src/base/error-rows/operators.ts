@@ -197,6 +197,11 @@ export const BACKUPS = {
     'The standby may lack more than a minute of writes.',
     'Read the log of the importer, and check its CPU, its network and the disks of the standby.',
   ),
+  STANDBY_UNFIT: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'The standby lacks data of its source, or room for it, so a switch-over would be refused.',
+    'Run `kv standby status`, which names the cause. To accept missing data, give the importer `--allow-missing`.',
+  ),
   RESTORING: notApplied(
     EXIT.UNAVAILABLE,
     'A restore is awaited, is filling the cluster, or was interrupted. Clients are refused until one ends.',

@@ -67,6 +67,7 @@ export const FINDINGS = {
   SOURCE_SILENT: ['standby', 'error', errorRow('SOURCE_SILENT').remedy],
   SOURCE_DIVERGED: ['standby', 'error', errorRow('SOURCE_DIVERGED').remedy],
   STANDBY_LAGS: ['standby', 'warning', errorRow('STANDBY_LAGS').remedy],
+  STANDBY_UNFIT: ['standby', 'warning', errorRow('STANDBY_UNFIT').remedy],
   WRONG_CLUSTER: ['health', 'error', errorRow('WRONG_CLUSTER').remedy],
   ADDRESS_OUTDATED: ['health', 'warning', ADDRESS_REMEDY],
   NO_ANSWER: ['health', 'error', 'Start the node, or repair the network. If it is gone for good, replace it.'],

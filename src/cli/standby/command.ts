@@ -6,12 +6,14 @@
  */
 
 import { type Command, Option } from 'commander';
+import { accountOf } from '../../transfer/account.ts';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../../transfer/safety/open-copy.ts';
 import { CLUSTER_URL_FORM, fromCluster } from '../import/cluster.ts';
 import { ACCEPT_SETTINGS_HELP, type ClusterFlags, type Step } from '../import/live.ts';
 import { type AccessFlags, accessOf, withAccess } from '../options/access-flags.ts';
 import { addresses, timeoutOption } from '../options/arguments.ts';
 import { nodesOf, withNodes } from '../options/http-nodes.ts';
+import { type MissingFlags, missingOption } from '../options/missing-flag.ts';
 import { type GoBackFlags, runGoBack } from './go-back.ts';
 import { runNamingBoth } from './naming.ts';
 import { type StatusFlags, showStatus } from './status.ts';
@@ -47,10 +49,12 @@ export function register(program: Command): void {
     if (force !== undefined) command.option('--force', force);
     if (step === 'follow') command.option(OPEN_COPY_FLAG, OPEN_COPY_HELP);
     if (step === 'cutOver') command.option('--accept-settings', ACCEPT_SETTINGS_HELP);
-    command.action((url: string, flags: ClusterFlags) =>
-      runNamingBoth(url, flags.to, (progress) =>
-        fromCluster(url, { ...flags, [step]: true, sparesSuccessor: true }, progress),
-      ),
+    if (['follow', 'cutOver', 'promote'].includes(step)) command.addOption(missingOption());
+    command.action((url: string, flags: ClusterFlags & MissingFlags) =>
+      runNamingBoth(url, flags.to, (progress) => {
+        accountOf(progress).allow(flags.allowMissing);
+        return fromCluster(url, { ...flags, [step]: true, sparesSuccessor: true }, progress);
+      }),
     );
   }
   withSides(standby.command('go-back'))

@@ -30,6 +30,7 @@ export async function showStatus(nodes: readonly Address[], access: Access, flag
   const lines = [
     `${cluster} ${standby === null ? 'is no standby' : standbyText(standby)}`,
     ...(ageMs === null ? [] : [`its importer reported ${secondsText(ageMs)} ago`]),
+    ...(standby?.obstacles ?? []).map(({ text }) => `a switch-over would be refused: ${text}`),
   ];
   const text =
     flags.output === 'json'

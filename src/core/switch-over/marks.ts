@@ -33,6 +33,25 @@ export interface GroupFacts {
   readonly whole?: Moment;
   /** Only the facts of group 0 have the settings, and not those of a released importer. */
   readonly settings?: StoredSettings;
+  /** What would stop a switch-over at this point. It is missing if nothing would. */
+  readonly obstacles?: readonly Obstacle[];
+}
+
+export interface Obstacle {
+  readonly text: string;
+  /** Only a gap of the copy has these two. Its part is named as for --allow-missing. */
+  readonly part?: string;
+  readonly count?: number;
+  /** The operator may have chosen it, so the standby counts as healthy. */
+  readonly isTolerated: boolean;
+}
+
+/** Returns the obstacles in the latest mark of each source. */
+export function obstaclesIn(marks: Iterable<Mark>): Obstacle[] {
+  const latest = new Map<string, Mark>();
+  for (const mark of marks)
+    if (mark.offset > (latest.get(mark.source)?.offset ?? -1)) latest.set(mark.source, mark);
+  return [...latest.values()].flatMap(({ facts }) => facts?.obstacles ?? []);
 }
 
 /** The settings that differ from their defaults, by name. A value has one character for each byte. */
@@ -70,7 +89,6 @@ export function positionOf(marks: Marks, comparison: ComparisonState | null = nu
     return facts === undefined ? [...place] : [...place, facts];
   });
   if (rows.length === 0) return '';
-  if (comparison === null) return JSON.stringify(rows);
   // A position has one byte for each character, and the name of a key may have any.
   const escaped = (char: string): string =>
     `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;

@@ -7,7 +7,7 @@ import { followRecordOf, isFenced } from '../../core/features/follow/fence.ts';
 import { REPORT_RECORD } from '../../core/features/follow/phases.ts';
 import { readFollowReport } from '../../core/features/follow/standby.ts';
 import { hasDiverged } from '../../core/switch-over/history.ts';
-import { marksIn } from '../../core/switch-over/marks.ts';
+import { marksIn, obstaclesIn } from '../../core/switch-over/marks.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
 import type { Replicas } from '../../runtime/node-facts.ts';
 import { KEYS_OF_API, type StandbyView, standbyTroubleOf } from './view.ts';
@@ -17,6 +17,17 @@ const UNREPORTED = { source: null, reportAgeMs: null, isSourceUp: false, lagMs: 
 /** FOLLOW APPLY stores any text as a position, so this may not be a list of marks. */
 const isDiverged = (position: string): boolean =>
   attempt(() => [...marksIn(position).values()].some(hasDiverged)) ?? false;
+
+/** Tools print the texts on a terminal. */
+const obstaclesAt = (positions: readonly string[]) =>
+  attempt(() =>
+    obstaclesIn(positions.flatMap((it) => [...marksIn(it).values()])).map(
+      ({ text, isTolerated }) => ({
+        text: text.replace(/\p{Cc}/gu, '?'),
+        isTolerated,
+      }),
+    ),
+  ) ?? [];
 
 /** Null: the cluster takes writes. */
 export function standbyOf(node: Replicas, now = Date.now()): StandbyView | null {
@@ -32,11 +43,13 @@ export function standbyOf(node: Replicas, now = Date.now()): StandbyView | null 
   const report = record && readFollowReport(record.value);
   // Every group stores the same API, and the same verdict on the source's history.
   const { api, position } = records[0]!;
+  const obstacles = obstaclesAt(records.map((it) => it.position));
   const head = {
     phase,
     ...(api !== 'all' && { api }),
     takesReports: true,
     hasDiverged: isDiverged(position),
+    ...(obstacles.length > 0 && { obstacles }),
   } as const;
   if (report === null) return { ...head, ...UNREPORTED };
   return {

@@ -24,10 +24,17 @@ export interface StandbyView {
   readonly lagMs: number | null;
   /** An importer has found that the source has gone back to an earlier state. */
   readonly hasDiverged: boolean;
+  /** What would stop a switch-over, as of the importer's position. It is missing if nothing would. */
+  readonly obstacles?: readonly { readonly text: string; readonly isTolerated: boolean }[];
 }
 
 export interface StandbyTrouble {
-  readonly code: 'SOURCE_DIVERGED' | 'IMPORTER_SILENT' | 'SOURCE_SILENT' | 'STANDBY_LAGS';
+  readonly code:
+    | 'SOURCE_DIVERGED'
+    | 'IMPORTER_SILENT'
+    | 'SOURCE_SILENT'
+    | 'STANDBY_LAGS'
+    | 'STANDBY_UNFIT';
   readonly detail: string;
 }
 
@@ -55,7 +62,9 @@ export function standbyTroubleOf(view: StandbyView): StandbyTrouble | null {
     return { code: 'SOURCE_SILENT', detail: `the importer gets no answer from ${source}` };
   }
   const detail = `this standby is over ${LAG_MS_MAX / 1000} s behind ${source}`;
-  return (view.lagMs ?? 0) > LAG_MS_MAX ? { code: 'STANDBY_LAGS', detail } : null;
+  if ((view.lagMs ?? 0) > LAG_MS_MAX) return { code: 'STANDBY_LAGS', detail };
+  if (view.obstacles?.every(({ isTolerated }) => isTolerated) ?? true) return null;
+  return { code: 'STANDBY_UNFIT', detail: `this standby lacks data of ${source}, or room for it` };
 }
 
 /** A node that is cut off has an older report than the others. */

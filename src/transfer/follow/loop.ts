@@ -85,7 +85,7 @@ export interface Attempt {
   /** Only a cluster has this. It returns the source's limits, and how full its groups are. */
   memory?(): Memory;
   /** Gets the reason for which a cut-over would be refused now, or null. */
-  obstacle?(text: string | null): void;
+  obstacle?(text: string | null): Promise<void>;
 }
 
 /** Returns once the target takes writes. */
@@ -238,7 +238,7 @@ class Importer {
     const memory = await memoryOf(this.#fence).catch(() => null);
     if (memory === null) return;
     const lack = lackOfRoom(this.#fence, memory, attempt.memory?.() ?? null);
-    attempt.obstacle?.(lack);
+    await attempt.obstacle?.(lack).catch(() => {});
     if (this.#lacksRoom === (lack !== null)) return;
     this.#lacksRoom = lack !== null;
     const enough = `${this.#fence.name} has room for the cut-over now`;

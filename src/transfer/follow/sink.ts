@@ -31,6 +31,8 @@ import { type Fence, isRefusal } from './fence.ts';
 import { GroupWriter, type PartialMark } from './group-writer.ts';
 
 const POLL_MS = 10;
+/** What may change in a mark while its offset stays. */
+const remarksOf = ({ history, facts }: Mark): string => JSON.stringify([history, facts?.obstacles]);
 
 export class CommandSink {
   readonly fence: Fence;
@@ -218,8 +220,9 @@ export class CommandSink {
     for (const writer of this.#writers) {
       for (const mark of this.#reached.values()) {
         const own = writer.markOf(mark.source);
-        const isRenamed = own?.offset === mark.offset && own.history !== mark.history;
-        if (isRenamed || !this.has(writer.group, mark)) writer.endUnit(mark);
+        const isChanged =
+          own?.offset === mark.offset && own !== mark && remarksOf(own) !== remarksOf(mark);
+        if (isChanged || !this.has(writer.group, mark)) writer.endUnit(mark);
       }
       if (writer.hasNewComparison) writer.endUnit(null);
     }

@@ -10,6 +10,7 @@ const TROUBLES = {
   SOURCE_SILENT: 'Source silent',
   SOURCE_DIVERGED: 'Source diverged',
   STANDBY_LAGS: 'Behind',
+  STANDBY_UNFIT: 'Cannot take over',
 };
 
 export function Standby({ view: { standby } }: { view: ClusterView }) {

@@ -95,8 +95,7 @@ function restorer(target: RestoreTarget): Restorer {
   };
 }
 
-const STANDBY_NOTE =
-  "etcd's history stays behind, and its leases and their keys come only with a cut-over or a switch-over";
+const STANDBY_NOTE = "etcd's history stays behind";
 
 export const ETCD_KEYS: Holding = {
   name: "etcd's keys",
@@ -126,8 +125,8 @@ export const ETCD_KEYS: Holding = {
   comparison: ETCD_COMPARISON,
   lostWrites: {
     *written(state, shared) {
-      for (const { key, value, mod, isLeased } of etcdItemsOf(state)) {
-        if (mod > shared.etcdRevision && !isLeased) yield ['etcd-key', { key, value }];
+      for (const { key, value, mod } of etcdItemsOf(state)) {
+        if (mod > shared.etcdRevision) yield ['etcd-key', { key, value }];
       }
     },
     *against({ old, opened, unverified }, active) {

@@ -65,7 +65,9 @@ function* chooseId(space: EtcdSpace): Job<bigint> {
 /** Adds a lease, or gives it another time. */
 export function setLease(space: EtcdSpace, { id, ttlSeconds, leftMs }: EtcdLease): void {
   const { records, names, cell } = space;
-  if (records.locateLease(id)) {
+  const exists = records.locateLease(id);
+  if (!exists || ttlOf(space) !== ttlSeconds) space.changedLeases?.add(id);
+  if (exists) {
     names.remove(cell.of(LIST.DEADLINES).deadline(deadlineOf(space)).lease(id));
   } else {
     space.touch();
@@ -98,6 +100,7 @@ export function* revoke(space: EtcdSpace, id: bigint): Job<EtcdError | null> {
   const deadline = deadlineOf(space);
   space.touch();
   space.leases--;
+  space.changedLeases?.add(id);
   records.remove();
   names.remove(cell.of(LIST.LEASES).lease(id));
   names.remove(cell.of(LIST.DEADLINES).deadline(deadline).lease(id));

@@ -53,6 +53,8 @@ export class EtcdSpace {
   #isChanged = false;
   /** This node's readers that copy what they need before it is swept. They change no state. */
   readonly frozen: FrozenKeys[] = [];
+  /** In an importer's replica, this collects the leases that have begun, ended or got another TTL. */
+  changedLeases: Set<bigint> | null = null;
 
   readonly state: StoreState;
   readonly share: EtcdShare;

@@ -4,10 +4,12 @@
  * 1. A round's changes are stored before its mark is sent. So these keys are never behind the position.
  * 2. The replica's history tells which keys have changed. At the start, and if that history is
  *    gone, the importer compares all keys instead.
- * 3. Leases and their keys come only while the source is sealed, because a promotion ends them anyway.
+ * 3. Leases come without their renewals, because none ends in a standby. A seal brings the time that
+ *    each has left, and a promotion gives each its whole TTL, as etcd does when it starts.
  * 4. After that, only the ends of leases change keys. The standby gets none of these changes: its lease
  *    could still be renewed, and would lack its keys.
  */
+import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { REVISION_MARGIN } from '../../revisions.ts';
@@ -21,9 +23,9 @@ import type {
   Standby,
 } from '../holding.ts';
 import { type Question, type Reply, type Server, type Talk, textIn, type Words } from '../talk.ts';
-import { STAMPS_MAX, type StampPage } from './copied.ts';
-import { attachedKeysOf, leasesOf } from './leases.ts';
-import { stampsOf } from './mirror.ts';
+import { type CopyQuery, STAMPS_MAX, type StampPage } from './copied.ts';
+import { pageOf as ownPageOf } from './copy.ts';
+import { attachedKeysOf, leasesOf, ttlOf } from './leases.ts';
 import { etcdOf } from './share.ts';
 import type { EtcdSpace } from './space.ts';
 
@@ -69,6 +71,46 @@ export const applyToEtcd = (
 ): Talk =>
   standby.writeJoined(['FOLLOW', 'ETCDAPPLY', CATALOG_GROUP, standby.attempt, floor], changes);
 
+/** Returns a stamp of each key of a cluster, or the TTL of each lease. */
+function* listAll(cluster: Server, list: CopyQuery['list']): Talk<Stamps> {
+  const all: Stamps = new Map();
+  for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+    const words: Question = ['FOLLOW', 'ETCDLIST', `${CATALOG_GROUP}`, list, from, `${STAMPS_MAX}`];
+    const page: Reply = (yield* cluster.demand([words]))[0]!.items[2]!;
+    for (const it of stampsIn(page)) all.set(...it);
+    from = page.items[0]!.value;
+  }
+  return all;
+}
+
+const leaseIdIn = (name: string): bigint =>
+  new DataView(Uint8Array.from(latin1Bytes(name)).buffer).getBigInt64(0);
+
+const grantOf = (id: bigint, ttlSeconds: number, leftMs = 1000 * ttlSeconds): Words => [
+  'GRANT',
+  `${id}`,
+  `${ttlSeconds}`,
+  `${leftMs}`,
+];
+
+/** Before a promotion, it gives each lease its whole TTL (rule 3), and raises the revision above `floor`. */
+export function* restartLeases(
+  standby: Pick<Standby, 'attempt' | 'reader' | 'writeJoined'>,
+  floor: number,
+): Talk {
+  const leases = Array.from(
+    yield* listAll(standby.reader, 'LEASES'),
+    ([name, ttl]) => [leaseIdIn(name), Number(ttl)] as const,
+  );
+  // The shortest start last, so that they lose the least time before the cluster opens.
+  leases.sort(([, left], [, right]) => right - left);
+  yield* applyToEtcd(
+    standby,
+    floor,
+    leases.map(([id, ttlSeconds]) => grantOf(id, ttlSeconds)),
+  );
+}
+
 /** Removes etcd's keys and leases from a standby. */
 export function* clearEtcd(standby: Pick<Standby, 'attempt' | 'reader' | 'writeJoined'>): Talk {
   yield* applyToEtcd(standby, 0, [['REVOKEALL']]);
@@ -93,11 +135,8 @@ export class MirroredEtcd implements Mirrored {
   #changed: Set<string> | null = null;
   /** The replica's counters after the last entry. */
   #seen = { revision: 0, restoredKeys: 0 };
-  /**
-   * The seal whose leases the standby has. It is empty if the standby has none, and null if that is
-   * unknown.
-   */
-  #leasesOf: string | null = null;
+  /** The seal of the replica at the last round, or the empty text. */
+  #lastSeal = '';
 
   constructor(state: StoreState, standby: Standby) {
     this.#state = state;
@@ -124,25 +163,40 @@ export class MirroredEtcd implements Mirrored {
     const [space, seal] = [etcdOf(this.#state), this.#seal];
     if (kind === 'resume') {
       // A cut-over may be counting on the leases that the standby has.
-      if (seal !== '') this.#leasesOf = seal;
+      this.#lastSeal = seal;
       return;
     }
     if (space === null || !space.isUsed) return;
-    if (seal === this.#leasesOf && (seal !== '' || this.#changed?.size === 0)) return;
-    const changed = this.#changed ?? (yield* this.#differences(space));
+    const isSame = this.#changed?.size === 0 && space.changedLeases?.size === 0;
+    if (seal === this.#lastSeal && (seal !== '' || isSame)) return;
+    const keys = this.#changed ?? (yield* this.#differences(space, 'KEYS'));
+    const leases =
+      this.#changed === null
+        ? Array.from(yield* this.#differences(space, 'LEASES'), leaseIdIn)
+        : [...space.changedLeases!];
+    const ended = leases.filter((id) => !space.records.locateLease(id));
+    // Below this level, a standby can only remove all leases, and get the others again.
+    const revokesAll = ended.length > 0 && (yield* this.#standby.level()) < SINCE.wholeCopies;
+    if (revokesAll) for (const key of attachedKeysOf(space)) keys.add(latin1(key));
+    const grants =
+      seal !== '' || revokesAll
+        ? leasesOf(space).map(({ id, ttlSeconds, leftMs }) => grantOf(id, ttlSeconds, leftMs))
+        : leases.flatMap((id) =>
+            space.records.locateLease(id) ? [grantOf(id, ttlOf(space))] : [],
+          );
+    const [first, last] = revokesAll
+      ? [[['REVOKEALL'], ...grants], []]
+      : [grants, ended.map((id) => ['DROP', `${id}`])];
     // Leases still end in a sealed group, and that takes revisions.
     const floor = space.revision + (seal === '' ? 0 : REVISION_MARGIN);
-    yield* applyToEtcd(this.#standby, floor, this.#changesOf(space, changed, seal));
-    this.#changed = new Set();
+    yield* applyToEtcd(this.#standby, floor, changesOf(space, keys, { first, last }));
+    [this.#changed, space.changedLeases] = [new Set(), new Set()];
     this.#seen = { revision: space.revision, restoredKeys: space.restoredKeys };
-    this.#leasesOf = seal;
+    this.#lastSeal = seal;
   }
 
-  /** Counts the keys that a copy of the replica brings to the standby (rule 3). */
   countKeys(): number {
-    const space = etcdOf(this.#state);
-    if (space === null || !space.isUsed) return 0;
-    return space.keys - (this.#seal === '' ? attachedKeysOf(space).length : 0);
+    return etcdOf(this.#state)?.keys ?? 0;
   }
 
   /** The attempt that has sealed the replica, or the empty text. */
@@ -150,16 +204,12 @@ export class MirroredEtcd implements Mirrored {
     return this.#standby.sealOf(this.#state);
   }
 
-  *#differences(space: EtcdSpace): Talk<Set<string>> {
-    const held: Stamps = new Map();
-    for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
-      const { stamps, next }: StampsPage = yield* pageOf(this.#standby.reader, from);
-      for (const it of stamps) held.set(...it);
-      from = next;
-    }
+  /** Returns the names of the keys or the leases that differ between the replica and the standby. */
+  *#differences(space: EtcdSpace, list: CopyQuery['list']): Talk<Set<string>> {
+    const held = yield* listAll(this.#standby.reader, list);
     const differing = new Set<string>();
     for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
-      const { stamps, next }: StampPage = stampsOf(space, from, STAMPS_MAX);
+      const { stamps, next }: StampPage = ownPageOf(space, { list, from, count: STAMPS_MAX });
       for (const [key, stamp] of stamps) {
         const name = latin1(key);
         if (held.get(name) !== stamp) differing.add(name);
@@ -170,21 +220,20 @@ export class MirroredEtcd implements Mirrored {
     for (const name of held.keys()) differing.add(name);
     return differing;
   }
+}
 
-  *#changesOf(space: EtcdSpace, changed: Set<string>, seal: string): Generator<Words> {
-    if (seal !== this.#leasesOf) {
-      yield ['REVOKEALL'];
-      for (const { id, ttlSeconds, leftMs } of seal === '' ? [] : leasesOf(space)) {
-        yield ['GRANT', `${id}`, `${ttlSeconds}`, `${leftMs}`];
-      }
-      for (const key of seal === '' ? [] : attachedKeysOf(space)) changed.add(latin1(key));
-    }
-    const { version } = space;
-    for (const name of changed) {
-      if (version.find(latin1Bytes(name)) && (seal !== '' || version.lease() === 0n)) {
-        const numbers = [version.create, version.mod, version.count, version.lease()];
-        yield ['PUT', name, version.value(), ...numbers.map(String)];
-      } else yield ['DEL', name];
-    }
+/** Yields the changes of these keys between those of the leases, because a key needs its lease. */
+function* changesOf(
+  { version }: EtcdSpace,
+  keys: Iterable<string>,
+  { first, last }: Record<'first' | 'last', readonly Words[]>,
+): Generator<Words> {
+  yield* first;
+  for (const name of keys) {
+    if (version.find(latin1Bytes(name))) {
+      const numbers = [version.create, version.mod, version.count, version.lease()];
+      yield ['PUT', name, version.value(), ...numbers.map(String)];
+    } else yield ['DEL', name];
   }
+  yield* last;
 }

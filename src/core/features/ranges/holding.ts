@@ -34,7 +34,7 @@ function* restoreAll(indexes: readonly Declared[], target: RestoreTarget): Talk 
     if (refusal === null) continue;
     target.counts.indexes--;
     const name = `${target.printable(prefix)} in database ${database}`;
-    target.say(`note: the index of ${name} is left out: ${refusal}`);
+    target.miss({ part: RANGE_INDEXES, text: `the index of ${name} is left out: ${refusal}` });
   }
 }
 

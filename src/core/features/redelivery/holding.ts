@@ -4,12 +4,14 @@
  * themselves, and its groups put the elements back when they open.
  */
 import { concatBytes } from '../../../base/bytes.ts';
+import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../commands/collection.ts';
 import { readCatalog } from '../../engine/catalog.ts';
 import type { StoreState } from '../../engine/state.ts';
 import type { RecordView } from '../../engine/table/record.ts';
 import { HELD_MARK, HELD_NAME_BYTES } from '../../types.ts';
+import type { Gap } from '../gap.ts';
 import type { Addition, Holding, Mirrored, MirrorStep, Standby, Write } from '../holding.ts';
 import type { Ask, KeyRing, Reply, Talk } from '../talk.ts';
 import { forEachHeld, heldElements } from './draft-pops.ts';
@@ -142,6 +144,8 @@ class MirroredPops implements Mirrored {
   #ends: Write[] = [];
   /** Whether the standby's feature level lets a held pop have its key's expiry, or null before it was asked. */
   #takesExpiry: boolean | null = null;
+  /** The tickets of the pops that the standby has without their expiry. */
+  readonly #altered = new Set<string>();
 
   constructor(state: StoreState, standby: Standby) {
     this.#state = state;
@@ -157,9 +161,8 @@ class MirroredPops implements Mirrored {
   *prepare({ kind }: MirrorStep): Talk {
     const standby = this.#standby;
     const hasPops = heldElements(this.#state) > 0;
-    if (kind !== 'catch-up' && !(hasPops && this.#takesExpiry === null)) return;
-    const [release] = (yield* standby.ask(['COMMAND', 'INFO', 'REDELIVER|RELEASE'])).items;
-    this.#takesExpiry = release !== undefined && release.items.length > 0;
+    if (kind !== 'catch-up' && !(hasPops && this.#takesExpiry !== true)) return;
+    this.#takesExpiry = (yield* standby.level()) >= SINCE.defaultRedelivery;
     if (kind !== 'catch-up') return;
     for (const group of standby.groups) {
       yield* listPops(group, standby.ask, (ticket, { key }) => {
@@ -179,6 +182,8 @@ class MirroredPops implements Mirrored {
       const parts = storedParts(this.#state, ticket);
       const pop = readHeldPop(concatBytes(parts));
       const holder = this.#sent.get(name);
+      if (pop === null || pop.expiresAt === null || this.#takesExpiry) this.#altered.delete(name);
+      else this.#altered.add(name);
       if (pop === null) {
         this.#sent.delete(name);
         if (holder !== undefined) this.#ends.push([holder, 0, ['REDELIVER', 'CONFIRM', ticket]]);
@@ -195,6 +200,13 @@ class MirroredPops implements Mirrored {
 
   writesAfterKeys(): Iterable<Write> {
     return this.#ends;
+  }
+
+  gaps(): Gap[] {
+    const { size: count } = this.#altered;
+    if (count === 0) return [];
+    const text = `a popped element would return without the expiry of its key, because the standby is below feature level ${SINCE.defaultRedelivery}`;
+    return [{ part: HELD_POPS, text, count }];
   }
 }
 

@@ -103,13 +103,14 @@ const fieldIn = ({ items }: Reply, name: string): Reply | undefined =>
   items.find((_, at) => at % 2 === 1 && textIn(items[at - 1]!) === name);
 
 /**
- * Waits until these indexes are built, and returns those that wait for quota instead. A copy declares
+ * Waits until these indexes are built, and returns those that wait for quota instead. Without `wait`,
+ * it only looks. A copy declares
  * its indexes after the keys, because a build has no limit on its work, and yields to the keys.
  */
 export function* awaitBuilds(
   names: readonly string[],
   ask: (words: Question) => Talk<Reply>,
-  wait: Wait,
+  wait: Wait | null,
 ): Talk<string[]> {
   const stalled: string[] = [];
   for (let at = 0; at < names.length; ) {
@@ -120,6 +121,7 @@ export function* awaitBuilds(
       textIn(fieldIn(fieldIn(info, 'Index Errors')!, 'background indexing status')!) !== 'OK'
     )
       stalled.push(names[at++]!);
+    else if (wait === null) at++;
     else
       yield* wait(
         `building search index ${at + 1} of ${names.length}: ${Math.floor(100 * share)} %`,

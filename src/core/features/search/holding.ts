@@ -40,6 +40,10 @@ import { declareAgain } from './undo.ts';
 const catalogOf = (state: StoreState): SearchCatalog => searchOf(state).catalog;
 const declarationsOf = (state: StoreState): Declaration[] => commandsOfCatalog(catalogOf(state));
 
+/** Returns the names of the group's indexes whose builds have ended. */
+export const builtIndexesOf = (state: StoreState): string[] =>
+  catalogOf(state).indexes.flatMap((it) => (searchOf(state).unbuilt.has(it) ? [] : it.name));
+
 /** Returns the group's declarations that a cluster with this ring can hold. An alias needs its index. */
 function fittingIn(state: StoreState, ring: KeyRing): Declaration[] {
   const fitting = declarationsOf(state).filter((it) => fitsRing(ring, it));
@@ -87,12 +91,11 @@ function restorer(target: RestoreTarget): Restorer {
   const textOf = (declaration: Declaration) => declarationText(declaration, printable);
   const miss = (text: string): void => target.miss({ part: SEARCH_DECLARATIONS, text, isAccepted });
   const declarations: Declaration[] = [];
-  /** The names of the indexes that the backup's cluster had not built yet. */
-  const unbuilt = new Set<string>();
-  function demandNone(refused: readonly Declaration[], reason: string): void {
-    if (refused.length === 0 || isAccepted) return;
-    const names = refused.map(textOf).join(', ');
-    target.fail('RESTORE_INDEX_REFUSED', `the cluster cannot hold ${names}: ${reason}`);
+  const built: string[] = [];
+  const refusalOf = (refused: readonly Declaration[], reason: string): string =>
+    `the cluster cannot hold ${refused.map(textOf).join(', ')}: ${reason}`;
+  function refuse(text: string): void {
+    if (!isAccepted) target.fail('RESTORE_INDEX_REFUSED', text);
   }
   function leaveOut(declaration: Declaration, reason: string): void {
     counts.undeclared++;
@@ -100,9 +103,12 @@ function restorer(target: RestoreTarget): Restorer {
   }
   return {
     demandFit(state) {
-      demandNone(spanningIn(state, ring), SPANS_GROUPS);
-      const [shrunk] = isAccepted ? [] : shrunkIn(state, ring, target);
-      if (shrunk !== undefined) target.fail('RESTORE_INDEX_REFUSED', shrunk.text!);
+      const spanning = spanningIn(state, ring);
+      const refusals = [
+        ...(spanning.length === 0 ? [] : [refusalOf(spanning, SPANS_GROUPS)]),
+        ...shrunkIn(state, ring, target).map(({ text }) => text),
+      ];
+      if (refusals.length > 0) refuse(refusals.join('; '));
     },
     alwaysFits: (source) => isAccepted || !ring.isSplit || isSameRing(ring, source),
     take(state) {
@@ -113,7 +119,7 @@ function restorer(target: RestoreTarget): Restorer {
       const fitting = fittingIn(state, ring);
       for (const it of spanningIn(state, ring)) leaveOut(it, SPANS_GROUPS);
       for (const { text } of shrunkIn(state, ring, target)) miss(text!);
-      for (const { name } of searchOf(state).unbuilt.keys()) unbuilt.add(name);
+      built.push(...builtIndexesOf(state));
       counts.searchIndexes += fitting.filter((it) => !isAlias(it)).length;
       declarations.push(...fitting);
       return null;
@@ -124,14 +130,14 @@ function restorer(target: RestoreTarget): Restorer {
         const refusal = yield* target.offer(groupOfIndex(ring, it[1]!)!, 0, bytesOfWords(it));
         if (refusal === null && !isAlias(it)) names.push(it[1]!);
         if (refusal === null) continue;
-        demandNone([it], refusal);
+        refuse(refusalOf([it], refusal));
         if (!isAlias(it)) counts.searchIndexes--;
         leaveOut(it, refusal);
       }
       const ask = (words: Question) =>
         target.ask(groupOfIndex(ring, latin1(words[1] as Uint8Array))!, words);
       for (const name of yield* awaitBuilds(names, ask, target.wait)) {
-        if (unbuilt.has(name))
+        if (!built.includes(name))
           target.say(`note: as in the backup, ${stalledText(name, printable)}`);
         else miss(stalledText(name, printable));
       }
@@ -212,7 +218,11 @@ export const SEARCH_DECLARATIONS: Holding = {
   standby: {
     mirror,
     demandFit(state, standby) {
-      for (const words of declarationsOf(state)) groupFor(words, standby);
+      const [first, ...others] = spanningIn(state, standby.ring);
+      if (first === undefined) return;
+      const names = others.map((it) => declarationText(it, standby.printable));
+      const more = others.length === 0 ? '' : ` The same holds for ${names.join(', ')}.`;
+      standby.fail(EXIT.ERROR, cannotHoldText(first, SPANS_GROUPS, standby.printable) + more);
     },
   },
   rdb: {

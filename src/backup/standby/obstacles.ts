@@ -1,0 +1,38 @@
+/**
+ * What would stop a switch-over (ADR 0076). The importer says it at once, and stores it with its position.
+ * So the standby's status can tell it, and a switch-over or a promotion finds the gaps without a replica.
+ */
+import type { Gap } from '../../core/features/gap.ts';
+import type { Obstacle } from '../../core/switch-over/marks.ts';
+import { obstaclesIn } from '../../core/switch-over/marks.ts';
+import { marksOf, type Statuses } from '../../core/switch-over/status.ts';
+import type { Progress } from '../../terminal/progress.ts';
+import { accountOf, PARTS, wordOfPart } from '../../transfer/account.ts';
+import { carriageOf, type Path } from '../../transfer/paths.ts';
+
+/** A position has the marks of up to 32 groups in 64 KiB. */
+const TEXT_LENGTH_MAX = 250;
+
+/** Returns one obstacle for each part, with the text of its first gap. */
+export const obstaclesOf = (gaps: readonly Gap[], progress: Progress): Obstacle[] =>
+  Array.from(
+    Map.groupBy(gaps, ({ part }) => part),
+    ([part, all]) => ({
+      text: all[0]!.text!.slice(0, TEXT_LENGTH_MAX),
+      part: wordOfPart(part),
+      count: all.reduce((sum, { count }) => sum + (count ?? 1), 0),
+      isTolerated: accountOf(progress).allows(part),
+    }),
+  );
+
+/** Enters the gaps among the obstacles into the account, if `path` promises to carry their parts. */
+export function missAll(obstacles: readonly Obstacle[], path: Path, progress: Progress): void {
+  for (const { part: word, text, count = 1 } of obstacles) {
+    // The importer may be of a later version, which knows more parts.
+    const part = PARTS.find((it) => wordOfPart(it) === word) ?? 'keys';
+    if (word !== undefined && carriageOf(path, part) === 'carried')
+      accountOf(progress).miss({ part, text, count });
+  }
+}
+
+export const storedObstacles = (statuses: Statuses): Obstacle[] => obstaclesIn(marksOf(statuses));

@@ -16,6 +16,16 @@ import { type GroupStatus, ringIn, type Target, type Words } from './target.ts';
 /** For each group, because a restore often fills only one at a time. */
 const BATCHES_AT_ONCE = 6;
 
+/** An MSET is sent once it has this many words or bytes. A larger value gets a SET of its own. */
+const MSET_MAX = { words: 1000, bytes: 64 * 1024 };
+
+/** Strings without an expiry that wait for one MSET, which costs both sides far less than a SET for each. */
+interface Strings {
+  words: Words[number][];
+  bytes: number;
+  database: number;
+}
+
 /** What a group of the target should hold. */
 interface Expected {
   lasting: number;
@@ -32,6 +42,7 @@ export class Filler {
   /** By group. */
   readonly #batchers: Batcher[];
   readonly #expected: Expected[];
+  readonly #strings: Strings[];
   readonly #lanes = new Map<Lane, Batcher>();
 
   /** `onIncomplete` hears of each key of which an element is left out. */
@@ -49,6 +60,7 @@ export class Filler {
       this.#newBatcher({ group, head: null }),
     );
     this.#expected = this.#batchers.map(() => ({ lasting: 0, unsure: 0, expiresAt: [] }));
+    this.#strings = this.#batchers.map(() => ({ words: ['MSET'], bytes: 0, database: 0 }));
   }
 
   /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */
@@ -59,9 +71,23 @@ export class Filler {
       return this.#addAll(group, database, this.#fittingCommands(group, item));
     }
     const batcher = this.#batchers[group]!;
-    for (const words of commandsOf(item)) batcher.write(words, database, false);
+    if (item.expiresAt === null && item.value.length < MSET_MAX.bytes) {
+      const strings = this.#strings[group]!;
+      const isFull = strings.words.length > MSET_MAX.words || strings.bytes > MSET_MAX.bytes;
+      if (isFull || strings.database !== database) this.#writeStrings(group);
+      strings.words.push(key, item.value);
+      strings.bytes += key.length + item.value.length;
+      strings.database = database;
+    } else for (const words of commandsOf(item)) batcher.write(words, database, false);
     this.#expect(group, item);
     return batcher.isFull ? batcher.room() : null;
+  }
+
+  #writeStrings(group: number): void {
+    const strings = this.#strings[group]!;
+    if (strings.words.length > 1)
+      this.#batchers[group]!.write(strings.words, strings.database, false);
+    [strings.words, strings.bytes] = [['MSET'], 0];
   }
 
   *#fittingCommands(group: number, item: Item): Generator<Words> {
@@ -123,6 +149,7 @@ export class Filler {
   }
 
   async flush(): Promise<void> {
+    for (const group of this.#strings.keys()) this.#writeStrings(group);
     await Promise.all([...this.#batchers, ...this.#lanes.values()].map((it) => it.drain()));
   }
 

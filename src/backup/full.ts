@@ -2,12 +2,12 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32c } from '../base/crc32c.ts';
+import { HOLDINGS } from '../core/apply/features.ts';
 import type { SnapshotHead } from '../core/engine/snapshot/format.ts';
 import { incompletenessIn } from '../core/features/follow/completeness.ts';
 import { type FileHeader, readHeader } from '../core/snapshots/file-format.ts';
 import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
-import { type Carriers, carriersIn, namedCarriersIn } from '../transfer/holdings.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import { writeEncrypted } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
@@ -21,24 +21,6 @@ import type { Source } from './source.ts';
 /** Enough for the header of a snapshot file and its HEAD block, with the most members and epochs. */
 const START_BYTES = 32 * 1024;
 const RETRY_AFTER_MS = 250;
-
-interface StoredPart {
-  /** What the part adds to a group's count of keys in the manifest. */
-  readonly keysIn?: (head: SnapshotHead) => number;
-}
-
-const IN_SNAPSHOT: StoredPart = {};
-
-/** A backup copies snapshots without loading them. So it carries a part only if the stores hold it. */
-const PARTS: Carriers<StoredPart> = {
-  settings: IN_SNAPSHOT,
-  users: IN_SNAPSHOT,
-  holding: (holding) => holding,
-  keys: { keysIn: (head) => head.databaseKeys.slice(0, DATABASES).reduce((a, b) => a + b, 0) },
-  leases: 'with-keys',
-};
-
-export const BACKED_UP_PARTS: readonly string[] = namedCarriersIn(PARTS).map(([name]) => name);
 
 export interface GroupSnapshot {
   /** The store's snapshot. The first piece has the whole HEAD block. */
@@ -109,7 +91,11 @@ function stateOf(head: SnapshotHead | null, time: number) {
     );
   }
   const { group, index, term } = head.meta;
-  const keys = carriersIn(PARTS).reduce((sum, { keysIn }) => sum + (keysIn?.(head) ?? 0), 0);
+  const counts = [
+    ...head.databaseKeys.slice(0, DATABASES),
+    ...HOLDINGS.map((it) => it.keysIn?.(head) ?? 0),
+  ];
+  const keys = counts.reduce((sum, count) => sum + count);
   const times = { time: Math.max(time, head.logTime), offset: head.clockOffset };
   const { tagPatterns, spreadPrefixes } = head.settings.named;
   return {

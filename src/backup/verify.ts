@@ -5,12 +5,12 @@
  * merge and prune meanwhile, so a listed file that is gone is no fault by itself.
  */
 
+import { HOLDINGS } from '../core/apply/features.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { clientKeys } from '../core/engine/totals.ts';
 import { incompletenessOf } from '../core/features/follow/completeness.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
-import { type Carriers, namedCarriersIn } from '../transfer/holdings.ts';
 import { type Archive, type Full, inOrder, isCold, type LogFile, lacksKey } from './archive.ts';
 import { unusualSettingsOf } from './contents.ts';
 import { readOutline } from './encryption/full-file.ts';
@@ -31,14 +31,15 @@ const inCatalog =
   (state, before) =>
     state.config.group === CATALOG_GROUP ? list(state).length : before;
 
-/** A backup copies whole stores, so it has every part. */
-const COUNTERS: Carriers<Counter> = {
-  settings: inCatalog(unusualSettingsOf),
-  users: inCatalog(restoredUsersOf),
-  holding: ({ count }) => count,
-  keys: (state, before) => before + clientKeys(state),
-  leases: 'with-keys',
-};
+/** A backup copies whole stores, so it has every part. Messages count a holding that goes into keys with those. */
+const COUNTERS: readonly (readonly [part: string, Counter])[] = [
+  ['settings', inCatalog(unusualSettingsOf)],
+  ['users', inCatalog(restoredUsersOf)],
+  ...HOLDINGS.filter(({ stage }) => stage !== 'in-keys').map((it) => [it.name, it.count] as const),
+  ['keys', (state, before) => before + clientKeys(state)],
+];
+
+export const BACKED_UP_PARTS: readonly string[] = COUNTERS.map(([name]) => name);
 
 /**
  * Returns each fault once. `cold` gets the names of the files that are in cold storage, and `held`
@@ -94,7 +95,7 @@ export async function verifyArchive(
     for (const full of archive.fulls) {
       const replica = await loadFull(full, group, progress).catch(noting(full));
       if (replica !== null && full === newest) {
-        for (const [part, count] of namedCarriersIn(COUNTERS)) {
+        for (const [part, count] of COUNTERS) {
           held.set(part, count(replica.state, held.get(part) ?? 0));
         }
       }

@@ -8,7 +8,7 @@ import { labelsText } from '../backup/encryption/keys.ts';
 import { demandRecipients } from '../backup/encryption/plain-guard.ts';
 import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
-import { BACKED_UP_PARTS, takeFull } from '../backup/full.ts';
+import { takeFull } from '../backup/full.ts';
 import { historyOf, type KeyEvent } from '../backup/history.ts';
 import { demandSuccessor, keeping, setBackText } from '../backup/incomplete.ts';
 import { DIVERGED_TEXT } from '../backup/joining.ts';
@@ -16,7 +16,7 @@ import { type FullManifest, fullName, headName, shortId } from '../backup/manife
 import { demandListed, locate, type PlaceFlags } from '../backup/places/place.ts';
 import { Source } from '../backup/source.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';
-import { verifyArchive } from '../backup/verify.ts';
+import { BACKED_UP_PARTS, verifyArchive } from '../backup/verify.ts';
 import { exactDurationText } from '../base/quantities.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { typeName, wholeTypeNamed } from '../core/apply/data-types.ts';

@@ -2,7 +2,7 @@
  * The parts of what a cluster holds for its users (ADR 0073): its settings, its users, the holdings
  * of the features, and the keys with their leases. They are written in this order.
  *
- * Each tool that copies or compares a cluster has a table of `Carriers`, and walks it.
+ * A tool that has work of its own for each part walks a table of `Carriers`. paths.ts says what users may expect of it.
  */
 import { HOLDINGS } from '../core/apply/features.ts';
 import type { Holding } from '../core/features/holding.ts';
@@ -28,12 +28,6 @@ const partsIn = <Carrier extends object>(table: Carriers<Carrier>) =>
 
 export const carriersIn = <Carrier extends object>(table: Carriers<Carrier>): Carrier[] =>
   partsIn(table).flatMap(([, carrier]) => (typeof carrier === 'string' ? [] : [carrier]));
-
-/** Returns the carriers of a table, each with the name that its part has in messages. */
-export const namedCarriersIn = <Carrier extends object>(table: Carriers<Carrier>) =>
-  partsIn(table).flatMap(([name, carrier]) =>
-    name === null || typeof carrier === 'string' ? [] : [[name, carrier] as const],
-  );
 
 /** The note on what a tool leaves out. `subject` is such as `the file`. */
 export function leftOutText(subject: string, table: Carriers<object>): string {

@@ -6,10 +6,9 @@ import { HASH_START } from '../../core/access/rules.ts';
 import { Overtaken } from '../../transfer/failure.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
-import { BACKED_UP_PARTS } from '../full.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { putEtcd, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
-import { verifyArchive } from '../verify.ts';
+import { BACKED_UP_PARTS, verifyArchive } from '../verify.ts';
 import { cutOverFrom } from './switch-over.ts';
 import { announceUsers, removeOldUsers, removeUsers } from './users.ts';
 

@@ -32,10 +32,6 @@ export const kindOf = (declaration: Declaration): string =>
 export const declarationText = (declaration: Declaration, printable: Voice['printable']): string =>
   `the ${isAlias(declaration) ? 'alias' : 'search index'} ${printable(latin1Bytes(declaration[1]!))}`;
 
-/** The note on a declaration that a tool leaves out because of the user's own choice. */
-export const undeclaredText = (it: Declaration, reason: string, printable: Voice['printable']) =>
-  `note: ${declarationText(it, printable)} is left out, because ${reason}`;
-
 /** The message with which a tool that follows a source stops, because its copy would not be complete. */
 export const cannotHoldText = (it: Declaration, reason: string, printable: Voice['printable']) =>
   `the cluster cannot hold ${declarationText(it, printable)} of the source: ${reason}. To go on without it, remove it from the source.`;

@@ -3,7 +3,7 @@
  * the JavaScript client stay outside: they need no compiling.
  *
  * 1. A node is one file, `node.js`. V8 folds a `const` of the same module into the code that uses
- *    it, but not an import or a `var`.
+ *    it, but not an import, a `var` or a function declaration.
  * 2. Each module keeps the `import.meta.url` of its source file. So it finds the dashboard, the
  *    native helper and its worker threads' sources at the same relative paths as in a clone.
  * 3. A package has everything in lib/. A clone bundles only the command, into build/lib/: bundle.sh
@@ -49,6 +49,24 @@ const constantClasses: Plugin = {
   }),
 };
 
+/**
+ * V8 takes a module's function declarations for variables, and checks them before each call. So each
+ * declaration gets the suffix `$`, and a constant takes its name. Declarations are hoisted, which lets
+ * the constants stand on the first line. No line moves, so the source map stays right.
+ */
+const constantFunctions: Plugin = {
+  name: 'constant-functions',
+  renderChunk(code) {
+    const constants: string[] = [];
+    // If this matched the text of a string, the bundle would fail to load.
+    const renamed = code.replace(/^(?:async )?function\*? ([\w$]+)(?=\()/gm, (head, name) => {
+      constants.push(`const ${name} = ${name}$; `);
+      return `${head}$`;
+    });
+    return { code: constants.join('') + renamed, map: null };
+  },
+};
+
 type Redirects = Readonly<Record<string, string>>;
 
 const endingIn = (name: string): RegExp => new RegExp(`/${name.replaceAll('.', '\\.')}$`);
@@ -86,7 +104,8 @@ const optionsFor = (
 function nodeOptions(folder: string): BuildOptions {
   const options = optionsFor(folder, { node: NODE }, {});
   const map = { sourcemap: 'inline', sourcemapExcludeSources: true } as const;
-  return { ...options, output: { ...options.output, ...map } };
+  const plugins = [options.plugins, constantFunctions];
+  return { ...options, plugins, output: { ...options.output, ...map } };
 }
 
 /** Works in the current folder. */

@@ -121,6 +121,12 @@ napi_value trim_heap(napi_env, napi_callback_info) {
   return nullptr;
 }
 
+// keepFreedHeap()
+napi_value keep_freed_heap(napi_env, napi_callback_info) {
+  base::keep_freed_heap();
+  return nullptr;
+}
+
 }  // namespace
 
 void register_base(napi_env env, napi_value exports) {
@@ -132,6 +138,7 @@ void register_base(napi_env env, napi_value exports) {
   set_function(env, exports, "allocateRegion", allocate_region);
   set_function(env, exports, "discardPages", discard_pages);
   set_function(env, exports, "trimHeap", trim_heap);
+  set_function(env, exports, "keepFreedHeap", keep_freed_heap);
 }
 
 }  // namespace apex::addon

@@ -56,6 +56,13 @@ TEST("table and instruction equal the bitwise definition at every length and off
   }
 }
 
+TEST("the instruction joins its lanes rightly at every length") {
+  const auto bytes = pattern(3600);
+  for (std::size_t size = 0; size < bytes.size(); size++) {
+    CHECK_EQUAL(crc32c(bytes.data() + 1, size, 7), crc32c_by_table(bytes.data() + 1, size, 7));
+  }
+}
+
 TEST("a CRC can continue from an earlier one") {
   const auto bytes = pattern(4096);
   for (std::size_t cut = 0; cut <= bytes.size(); cut += 61) {

@@ -13,7 +13,7 @@ namespace apex::base {
 namespace {
 
 // Below this size, pool threads wake too late to help.
-constexpr std::uint64_t kSharedBytes = 512 * 1024;
+constexpr std::uint64_t kSharedBytes = 2048 * 1024;
 
 std::uint64_t total_bytes(const Ranges& ranges) {
   std::uint64_t bytes = 0;
@@ -163,7 +163,9 @@ Record read_record(const Regions& regions, std::uint32_t address) {
   const auto word = load<std::uint32_t>(at);
   Record record;
   record.value_bytes = word & 0xff'ffff;
-  if (record.value_bytes < kLargeValueBytes) record.value = key_of(at) + key_bytes_of(at);
+  const auto key_end = static_cast<std::size_t>(key_of(at) - at) + key_bytes_of(at);
+  const std::size_t aligned = (key_end + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
+  record.value = at + (record.value_bytes < kLargeValueBytes ? key_end : aligned);
   record.is_typed = (word & kIsTyped) != 0;
   record.revision = std::uint64_t{word >> 24 & 0xf} << 48 |
                     std::uint64_t{load<std::uint16_t>(at + 6)} << 32 | load<std::uint32_t>(at + 8);

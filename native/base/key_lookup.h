@@ -16,7 +16,7 @@ struct Ranges {
   const std::uint32_t* to;
 };
 
-// The CRC-32C of each range. Uses the shared pool from 512 KiB in total.
+// The CRC-32C of each range. Uses the shared pool from 2 MiB in total.
 void checksum(const Ranges& ranges, std::uint32_t* crcs);
 
 // For each of a table's 64 shards: the address of its slots, the number of home slots, and the
@@ -50,7 +50,6 @@ void find_keys(const Ranges& keys, std::uint64_t seed, const Shards& shards, con
                const Found& found);
 
 struct Record {
-  // Null: the value has 16 KiB or more.
   const std::uint8_t* value = nullptr;
   std::uint32_t value_bytes = 0;
   // The value is no string.

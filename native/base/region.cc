@@ -50,4 +50,13 @@ void trim_heap() {
 #endif
 }
 
+void keep_freed_heap() {
+#ifdef __GLIBC__
+  // glibc raises both thresholds by itself, up to these values, but only as far as the largest
+  // buffer that was freed. A collection frees many buffers at once.
+  ::mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 64 << 20);
+#endif
+}
+
 }  // namespace apex::base

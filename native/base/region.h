@@ -19,4 +19,8 @@ void discard_pages(void* start, std::size_t bytes);
 // Returns the free pages of malloc's heap to the kernel. Only glibc needs to be asked.
 void trim_heap();
 
+// Makes glibc's malloc keep freed buffers for the next ones, which then cause no page faults. This
+// changes the whole process. `trim_heap` still returns the memory.
+void keep_freed_heap();
+
 }  // namespace apex::base

@@ -78,6 +78,22 @@ TEST("whole blocks bypass the page cache only once the rest of the file is synce
   CHECK_EQUAL(direct(), 3U);
 }
 
+TEST("a large write bypasses the page cache too, up to 4 MiB") {
+  const Scratch scratch;
+  DiskUser user(scratch.path());
+  if (!knows_direct(user)) return;
+  constexpr std::size_t kLargest = 4 << 20;
+  CHECK_EQUAL(run(user, create("large", 4096)), 0);
+  CHECK_EQUAL(run(user, write("large", 0, filled(4096, 1), true)), 0);
+  const std::uint64_t before = user.disk().direct_writes();
+  for (const std::size_t size : {std::size_t{128} << 10, kLargest, kLargest + 4096}) {
+    const Bytes bytes = filled(size, static_cast<std::uint8_t>(size / 4096 % 251));
+    CHECK_EQUAL(run(user, write("large", 4096, bytes, true)), 0);
+    CHECK(content(user, "large", 4096, size, false) == bytes);
+  }
+  CHECK_EQUAL(user.disk().direct_writes() - before, 2U);
+}
+
 TEST("direct and buffered reads both see direct and buffered writes") {
   const Scratch scratch;
   DiskUser user(scratch.path());

@@ -13,9 +13,10 @@ namespace apex::disk {
 namespace {
 
 constexpr std::size_t kHandlesMax = 64;
-// Direct writes are faster up to this size. Above it buffered writes win,
-// because the kernel writes its cache in larger pieces.
-constexpr std::size_t kDirectBytesMax = std::size_t{64} << 10;
+// A direct write up to this size uses its thread's own staging buffer, and may go through AIO.
+constexpr std::size_t kSmallBytesMax = std::size_t{64} << 10;
+// Larger ones share one buffer of this size. They save the CPU that the page cache would take.
+constexpr std::size_t kDirectBytesMax = std::size_t{4} << 20;
 // Zeros written to a new segment between two syncs. One sync for the whole segment would delay
 // other durable writes.
 constexpr std::uint64_t kUnsyncedZeroBytes = std::uint64_t{1} << 20;
@@ -44,6 +45,8 @@ class Use final {
 
 bool is_aligned(std::uint64_t number) { return number % kBlockBytes == 0; }
 
+bool is_small(const Operation& operation) { return operation.part_bytes() <= kSmallBytesMax; }
+
 bool may_write_directly(const Operation& operation, const Handle& handle) {
   const std::size_t size = operation.part_bytes();
   if (!handle.is_clean || size == 0 || size > kDirectBytesMax) return false;
@@ -52,7 +55,7 @@ bool may_write_directly(const Operation& operation, const Handle& handle) {
 
 // False: out of memory.
 bool stage(const Operation& operation, AlignedBuffer& staging) {
-  if (!staging.reserve(kDirectBytesMax)) return false;
+  if (!staging.reserve(is_small(operation) ? kSmallBytesMax : kDirectBytesMax)) return false;
   std::uint8_t* at = staging.data();
   for (const Part& part : operation.parts) {
     if (part.size > 0) std::memcpy(at, part.data, part.size);
@@ -142,7 +145,11 @@ Outcome Performer::write(Operation& operation, AlignedBuffer& staging) {
 
 Outcome Performer::write_durably(Operation& operation, Handle& handle, AlignedBuffer& staging) {
   Outcome outcome;
-  if (write_directly(operation, handle, staging, outcome)) return outcome;
+  if (is_small(operation)) {
+    if (write_directly(operation, handle, staging, outcome)) return outcome;
+  } else if (const std::unique_lock lock(large_mutex_, std::try_to_lock); lock.owns_lock()) {
+    if (write_directly(operation, handle, large_staging_, outcome)) return outcome;
+  }
   handle.is_clean = false;
   const int error = write_parts(handle.fd.get(), operation.offset, operation.parts);
   if (error != 0) return {error, Call::kWrite};
@@ -179,7 +186,7 @@ bool Performer::write_directly(Operation& operation, Handle& handle, AlignedBuff
 
 Handle* Performer::begin_direct(const Operation& operation, AlignedBuffer& staging) {
   if (has_failed_sync_.load(std::memory_order_acquire)) return nullptr;
-  if (!has_direct()) return nullptr;
+  if (!has_direct() || !is_small(operation)) return nullptr;
   Handle* const handle = files_.take_open(operation.file);
   if (handle == nullptr) return nullptr;
   const bool is_possible = handle->direct.is_open() && may_write_directly(operation, *handle);

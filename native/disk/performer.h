@@ -2,7 +2,7 @@
 //
 // A durable (synced) write takes one of two paths:
 //
-//   few whole blocks, all else in the file known synced  ─▶  one write, O_DIRECT | O_DSYNC
+//   whole blocks up to 4 MiB, all else known synced      ─▶  one write, O_DIRECT | O_DSYNC
 //   anything else                                        ─▶  write, then fdatasync
 //
 // 1. O_DSYNC covers only the bytes of its own write, so it needs a clean handle. An open, a create
@@ -18,6 +18,7 @@
 #pragma once
 
 #include <atomic>
+#include <mutex>
 #include <string>
 
 #include "disk/file_io.h"
@@ -70,6 +71,9 @@ class Performer final {
 
   const std::string hidden_file_;
   Files files_;
+  // A large write that finds this buffer in use takes the second path.
+  std::mutex large_mutex_;
+  AlignedBuffer large_staging_;
   std::atomic<bool> has_direct_{true};
   std::atomic<bool> has_failed_sync_{false};
   std::atomic<std::uint64_t> direct_writes_{0};

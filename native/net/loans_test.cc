@@ -37,7 +37,9 @@ struct Server : HasCore, Bench {
     core.put("k", "v");
     core.put("expiring", "v", 1000);
     core.put("medium", string(16'000, 'm'));
-    core.put("large", string(16'384, 'l'));
+    core.put("large", string(16'384, 'l'), 5000);
+    core.put("largest", string(1024 * 1024, 'x'));
+    core.put("huge", string(apex::reader::kFirstReplyBytesMax, 'h'));
     core.publish(true);
     poller->set_reader(reader);
     port = open(false);
@@ -175,14 +177,14 @@ TEST("a loan takes over the partial frame that the delimiter holds") {
   client.expect_returned("");
 }
 
-TEST("an expiring key and a large value go to the driver, with all that follows") {
+TEST("an expiring key and a huge value go to the driver, with all that follows") {
   Server server;
   server.core.horizon = 1000;
   server.core.publish(true);
   Client first(server);
-  first.tell(get("expiring") + get("large") + get());
-  first.expect(kValue);
-  first.expect_returned(get("large") + get(), Reason::large);
+  first.tell(get("expiring") + get("large") + get("huge") + get());
+  first.expect(kValue + bulk(string(16'384, 'l')));
+  first.expect_returned(get("huge") + get(), Reason::large);
   server.core.horizon = 1001;
   server.core.publish(true);
   Client second(server);
@@ -296,6 +298,14 @@ TEST("the replies of one wake-up have a bound, and the other reads go to the dri
   client.tell(times(fitting + 3, get("medium")));
   client.expect(times(fitting, reply));
   client.expect_returned(times(3, get("medium")), Reason::large);
+}
+
+TEST("a value beyond the bound of a wake-up is answered alone") {
+  Server server;
+  Client client(server);
+  client.tell(get("largest") + get());
+  client.expect(bulk(string(1024 * 1024, 'x')));
+  client.expect_returned(get(), Reason::large);
 }
 
 TEST("a client that takes no replies gets no more of them") {

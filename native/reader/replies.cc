@@ -24,7 +24,7 @@ constexpr size_t kUint32DigitsMax = 10;
 // A lease's record has its deadline on a clock that only the core knows.
 bool is_lease(const base::Record& record) {
   constexpr uint8_t kLeaseType = 6;
-  return record.is_typed && record.value != nullptr && record.value[0] == kLeaseType;
+  return record.is_typed && record.value[0] == kLeaseType;
 }
 
 const double* doubles_at(double place) {
@@ -34,8 +34,7 @@ const double* doubles_at(double place) {
 
 Reason objection_to(const base::Record& record, double horizon) {
   if (record.is_typed) return Reason::unusual;
-  if (record.deadline < horizon) return Reason::expiring;
-  return record.value == nullptr ? Reason::large : Reason::none;
+  return record.deadline < horizon ? Reason::expiring : Reason::none;
 }
 
 // Accepts only the one way in which Redis writes a 64-bit integer.
@@ -58,6 +57,7 @@ Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads,
   for (; done.reads < reads.count; done.reads++) {
     const Read& read = reads.rows[done.reads];
     const size_t start = size_;
+    size_max_ = start == 0 ? kFirstReplyBytesMax : kReplyBytesMax;
     const Lookup lookup = {
         read, terms, regions, horizon, {address, read.keys}, {field, read.fields}};
     const bool is_redirected = (read.flags & kRedirectFlag) != 0 && shared.is_leader == 0;
@@ -149,7 +149,7 @@ Reason Replies::put_collection(const Lookup& lookup) {
     const base::Record record = base::read_record(lookup.regions, lookup.addresses[0]);
     const Command command = lookup.read.command;
     const bool is_on_set = command == Command::sismember || command == Command::smembers;
-    if (!record.is_typed || record.value == nullptr) return Reason::unusual;
+    if (!record.is_typed) return Reason::unusual;
     if (record.value[0] != (is_on_set ? kSetType : kHashType)) return Reason::unusual;
     const auto small = Cells::open({record.value, record.value_bytes});
     if (!small) return Reason::collection;
@@ -223,7 +223,7 @@ bool Replies::put_bulk(Bytes word) {
 }
 
 bool Replies::fits(size_t value_bytes) const {
-  return size_ + value_bytes + kFramingBytesMax <= kReplyBytesMax;
+  return size_ + value_bytes + kFramingBytesMax <= size_max_;
 }
 
 void Replies::put_frame(uint16_t node, const Read& read, const base::Record* record) {

@@ -16,6 +16,8 @@ namespace apex::reader {
 
 // The most bytes of replies that one connection gets in one wake-up.
 inline constexpr size_t kReplyBytesMax = 512 * 1024;
+// The first reply may be larger, and is then the only one. It has room for a value of 1 MiB.
+inline constexpr size_t kFirstReplyBytesMax = 1025 * 1024;
 
 // The reads at the start of a batch that have got a reply.
 struct Answered {
@@ -70,8 +72,10 @@ class Replies final {
   void put(const void* bytes, size_t size);
   void put(std::string_view text) { put(text.data(), text.size()); }
 
-  const std::unique_ptr<uint8_t[]> bytes_{new uint8_t[kReplyBytesMax]};
+  const std::unique_ptr<uint8_t[]> bytes_{new uint8_t[kFirstReplyBytesMax]};
   size_t size_ = 0;
+  // The size up to which the current reply may fill the buffer.
+  size_t size_max_ = 0;
   std::array<uint32_t, kBatchKeys + kRequestKeysMax> high_, low_, slots_, addresses_;
   // The members of a set of integers. The core sorts no larger set either.
   std::array<std::pair<int64_t, Bytes>, 512> integers_;

@@ -27,13 +27,15 @@ class Core final {
   void put(const std::string& key, const std::string& value, uint64_t deadline = 0) {
     const size_t at = region_.size();
     const size_t head = deadline == 0 ? 16 : 28;
-    region_.resize((at + head + key.size() + value.size() + 15) / 16 * 16);
+    // A large value starts at a multiple of 16.
+    const size_t gap = value.size() < 16'384 ? 0 : (16 - (head + key.size()) % 16) % 16;
+    region_.resize((at + head + key.size() + gap + value.size() + 15) / 16 * 16);
     const uint32_t words[2] = {static_cast<uint32_t>(value.size()) | (deadline == 0 ? 2U : 3U)
                                                                          << 30,
                                static_cast<uint32_t>(key.size())};
     std::memcpy(&region_[at], words, sizeof words);
     if (deadline != 0) std::memcpy(&region_[at + 16], &deadline, sizeof deadline);
-    const std::string both = key + value;
+    const std::string both = key + std::string(gap, '\0') + value;
     std::copy(both.begin(), both.end(), region_.begin() + static_cast<ptrdiff_t>(at + head));
     const auto high = static_cast<uint32_t>(base::wyhash(key.data(), key.size(), 0) >> 32);
     auto& slots = shards_[high >> 26];

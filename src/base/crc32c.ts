@@ -19,7 +19,7 @@ const SLICES = 16;
 /** From this length on, read words through a DataView: a third faster, once it is allocated. */
 const LONG_BYTES = 512;
 /** From this length on, a native call saves more than it costs. */
-const ACCELERATED_BYTES = 256;
+const ACCELERATED_BYTES = 160;
 
 /** An alternative implementation of `crc32c`. */
 export type Crc32c = (bytes: Uint8Array, from: number, to: number, seed: number) => number;

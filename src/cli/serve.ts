@@ -182,6 +182,7 @@ async function runNode(
     tls: opened.tls,
     logins: joinLoginsOf(flags),
     hasDirectReads: flags.directReads === 'on',
+    ownsProcess: true,
     warmsUp: flags.warmUp === 'on',
     usesAio: flags.aio === 'on',
     syncsInTurn: flags.syncInTurn === 'on',

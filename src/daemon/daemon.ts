@@ -65,6 +65,7 @@ import { SavedOutage } from '../runtime/members/saved-outage.ts';
 import { loadRoster } from '../runtime/members/saved-roster.ts';
 import { loadSecret } from '../runtime/members/secret-files.ts';
 import { SecretHost } from '../runtime/members/secret-host.ts';
+import { BufferScavenger, openBufferHeap } from '../runtime/memory/buffers.ts';
 import { type Collector, openCollector } from '../runtime/memory/collector.ts';
 import { warnOfSmallHeap } from '../runtime/memory/heap.ts';
 import { MemoryCheck, memoryLimitBytes } from '../runtime/memory/limit.ts';
@@ -120,6 +121,8 @@ export interface DaemonOptions extends RosterSources {
   readonly browsers?: BrowserOptions;
   /** False: every read takes a turn, even with the native net and key lookup. */
   readonly hasDirectReads?: boolean;
+  /** True: the process runs only this node, so the node may tune malloc and V8's collector. */
+  readonly ownsProcess?: boolean;
   /** True: the node warms its code up while it is idle. */
   readonly warmsUp?: boolean;
   /** Whether flushes may use Linux AIO, and whether a turn may wait for one. Both can block the loop. */
@@ -175,6 +178,7 @@ export class Daemon {
   readonly #revocations: RevocationHost | null;
   readonly #secretHost: SecretHost;
   readonly #memory: MemoryCheck;
+  readonly #buffers: BufferScavenger | null;
   readonly #operator: OperatorSide;
   readonly #supervisor: Supervisor;
   readonly #stopReleasing: () => void;
@@ -256,6 +260,8 @@ export class Daemon {
     });
     warnOfSmallHeap(log);
     this.#memory = new MemoryCheck(log, memoryLimitBytes());
+    this.#buffers =
+      options.ownsProcess === true ? new BufferScavenger(openBufferHeap(options.disk.addon)) : null;
     this.#loop.drive({
       driver,
       output: this.net.output,
@@ -469,6 +475,7 @@ export class Daemon {
     const { state } = this.node;
     this.#watch.countProgress(now);
     if (this.#entryNote.isActive || state.running.isPaused) this.#entryNote.look();
+    if (this.#buffers !== null && now >= this.#buffers.checkAt) this.#buffers.check(now);
     if (state.isHousekeeping) this.#afterHousekeeping(now);
   }
 

@@ -61,6 +61,8 @@ export interface Addon extends BitKernels {
   discardPages(bytes: Uint8Array): void;
   /** Returns the free pages of malloc's heap to the kernel. */
   trimHeap(): void;
+  /** Makes the malloc of the whole process keep freed buffers for the next ones. */
+  keepFreedHeap(): void;
   /** Returns an errno on failure. native/addon/disk.cc describes the arrays. */
   diskOpen(
     directory: string,

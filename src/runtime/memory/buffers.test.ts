@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { BufferScavenger, SCAVENGE_BYTES } from './buffers.ts';
+
+/** Returns the positions of the readings after which it has asked for a scavenge. */
+function scavengesAt(readings: readonly number[]): number[] {
+  const found: number[] = [];
+  let at = 0;
+  const scavenger = new BufferScavenger({
+    bytes: () => readings[at]! * SCAVENGE_BYTES,
+    scavenge: () => found.push(at),
+  });
+  for (; at < readings.length; at++) scavenger.check(at);
+  return found;
+}
+
+test('the data that a node has at its start causes no scavenge', () => {
+  expect(scavengesAt([50, 50.5, 50.9])).toEqual([]);
+});
+
+test('growth counts from the lowest reading since the last scavenge', () => {
+  expect(scavengesAt([5, 6, 6, 5, 5.5, 6, 2, 3])).toEqual([1, 5, 7]);
+});
+
+test('buffers that stay alive cause one scavenge, and not one in each turn', () => {
+  expect(scavengesAt([0, 3, 3, 3.5, 3])).toEqual([1]);
+});

@@ -1,0 +1,62 @@
+/**
+ * Makes the buffers of large requests cheap to free and to allocate again (ADR 0085). That changes V8
+ * and malloc for the whole process, so a program that embeds a node does not get it.
+ *
+ * V8 marks its whole heap whenever buffers have grown by 64 MiB, although nearly all of them are young
+ * and dead. A scavenge before that frees them for a small part of the cost.
+ */
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import type { Addon } from '../native/addon.ts';
+
+/** V8 counts freed buffers late, so twice this must stay well below its own threshold. */
+export const SCAVENGE_BYTES = 20 * 2 ** 20;
+const CHECK_MS = 4;
+
+export interface BufferHeap {
+  /** The bytes of all buffers, including dead ones. */
+  bytes(): number;
+  scavenge(): void;
+}
+
+export class BufferScavenger {
+  /** The time from which `check` is due. */
+  checkAt = 0;
+  readonly #heap: BufferHeap;
+  /** The fewest bytes of buffers since the last scavenge. */
+  #lowBytes = Number.POSITIVE_INFINITY;
+
+  constructor(heap: BufferHeap) {
+    this.#heap = heap;
+  }
+
+  /** Call it between turns, when few buffers are in use. */
+  check(now: number): void {
+    this.checkAt = now + CHECK_MS;
+    const bytes = this.#heap.bytes();
+    this.#lowBytes = Math.min(this.#lowBytes, bytes);
+    if (bytes - this.#lowBytes < SCAVENGE_BYTES) return;
+    this.#heap.scavenge();
+    this.#lowBytes = bytes;
+  }
+}
+
+export function openBufferHeap(addon: Addon | null): BufferHeap {
+  addon?.keepFreedHeap();
+  let collect: NodeJS.GCFunction | null = null;
+  return {
+    bytes: () => getHeapStatistics().external_memory,
+    scavenge: () => {
+      collect ??= exposedCollector();
+      collect({ type: 'minor' });
+    },
+  };
+}
+
+/** Only a context that is created while the flag is set has the function. */
+function exposedCollector(): NodeJS.GCFunction {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc');
+  setFlagsFromString('--no-expose-gc');
+  return collect;
+}

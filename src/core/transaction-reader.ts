@@ -17,11 +17,15 @@ import {
 } from './transaction.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './types.ts';
 
+const NONE = new Uint8Array(0);
+
 export type TxFault = 'MALFORMED' | 'KEY_TOO_LARGE' | 'VALUE_TOO_LARGE';
 
 /** Goes through a transaction's conditions, then its commands. Reused; holds no copy. */
 export class TxReader {
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array = NONE;
+  /** The array that holds the value. It differs from `bytes` only for a step that was not encoded. */
+  valueSource: Uint8Array = NONE;
   conditions = 0;
   commands = 0;
   /** The fields of the current condition or command. */
@@ -29,10 +33,13 @@ export class TxReader {
   condition = 0;
   expiry = 0;
   flags = 0;
-  /** Both numbers are clamped to ±(2^53 − 1). A cursor needs all 64 bits: see `numberAt`. */
+  /** Both numbers are clamped to ±(2^53 − 1). */
   number = 0;
   second = 0;
+  /** A cursor needs all 64 bits of `number`: these are its offset and its signed halves. */
   numberAt = 0;
+  numberHigh = 0;
+  numberLow = 0;
   keyAt = 0;
   keyBytes = 0;
   valueAt = 0;
@@ -49,17 +56,17 @@ export class TxReader {
   /** Starts before the first condition. The payload has at least TX_HEAD_BYTES. */
   begin(bytes: Uint8Array, at: number, end: number): void {
     this.bytes = bytes;
+    this.valueSource = bytes;
     this.conditions = Math.min(getU32BE(bytes, at), TX_BYTES_MAX);
     this.commands = Math.min(getU32BE(bytes, at + 4), TX_BYTES_MAX);
     this.#at = at + TX_HEAD_BYTES;
     this.#end = end;
   }
 
-  /** Starts before the command at `at`, in a payload that has no head. */
-  beginAt(bytes: Uint8Array, at: number, end: number): void {
-    this.bytes = bytes;
-    this.#at = at;
-    this.#end = end;
+  /** Drops the references to the payload. */
+  release(): void {
+    this.bytes = NONE;
+    this.valueSource = NONE;
   }
 
   /** Moves to the next condition or command. False: the payload holds no complete one. */
@@ -73,8 +80,10 @@ export class TxReader {
     this.expiry = bytes[at + 2]!;
     this.flags = bytes[at + 3]!;
     this.numberAt = at + 4;
-    this.number = getClampedI64(bytes, at + 4);
-    this.second = getClampedI64(bytes, at + 12);
+    this.numberHigh = getU32BE(bytes, at + 4) | 0;
+    this.numberLow = getU32BE(bytes, at + 8) | 0;
+    this.number = clampedI64(this.numberHigh, this.numberLow);
+    this.second = clampedI64(getU32BE(bytes, at + 12) | 0, getU32BE(bytes, at + 16) | 0);
     this.keyAt = at + 24;
     this.keyBytes = Math.min(getU32BE(bytes, at + 20), spare + 1);
     spare -= this.keyBytes;
@@ -112,12 +121,12 @@ export class TxReader {
   }
 }
 
-function getClampedI64(bytes: Uint8Array, at: number): number {
-  const high = getU32BE(bytes, at) | 0;
+/** The number with these two signed halves, clamped to ±(2^53 − 1). */
+export function clampedI64(high: number, low: number): number {
   if (high >= 0x20_0000) return Number.MAX_SAFE_INTEGER;
   if (high < -0x20_0000) return Number.MIN_SAFE_INTEGER;
-  const low = getU32BE(bytes, at + 4);
-  return high === 0 ? low : Math.max(Number.MIN_SAFE_INTEGER, high * 0x1_0000_0000 + low);
+  if (high === 0) return low >>> 0;
+  return Math.max(Number.MIN_SAFE_INTEGER, high * 0x1_0000_0000 + (low >>> 0));
 }
 
 function hasValidFields(command: TxReader): boolean {

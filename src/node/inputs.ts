@@ -8,7 +8,7 @@
  * 3. Frames are dropped while the WAL's queue is full, counting this turn's records. Peers slow
  *    down and no data is lost.
  * 4. A store that is known to be set back takes no Raft message (repair/set-back.ts).
- * 5. Every input requests housekeeping, except those on the path of a request.
+ * 5. Every input requests housekeeping, except those on the path of a request or of its connection.
  * 6. Frames of a release that does not know the lowest served feature level are dropped.
  */
 
@@ -85,6 +85,9 @@ export function takeInputs(node: NodeState): void {
 /** Rule 5. The last two are on that path only for the log, for Raft and for forwarded requests. */
 const isOnRequestPath = ({ kind }: NodeEvent): boolean =>
   kind === 'received' ||
+  kind === 'connected' ||
+  kind === 'half-closed' ||
+  kind === 'closed' ||
   kind === 'drained' ||
   kind === 'unacknowledged' ||
   kind === 'reads-waiting' ||

@@ -74,6 +74,21 @@ describe.each(['old', 'new'])('a pipeline gets a large %s element among small on
   });
 });
 
+test('a large field counts only for its own hash, which lies in its record', () => {
+  const scenario = startScenario(1, { limits: LIMITS }, { clients: 0 });
+  scenario.request((client) => client.put('first', VALUE));
+  const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+  client.ask(['HSET', 'large', 'f', 'v'.repeat(12_000)], 'HSET small f v');
+  scenario.pass(3_000);
+  const { counters } = scenario.state(scenario.leader()!);
+  const countEntries = (key: string): number => {
+    const before = counters.proposals;
+    client.ask(...times(20, `HGETEX ${key} FIELDS 1 f`));
+    return counters.proposals - before;
+  };
+  expect(countEntries('large')).toBeGreaterThanOrEqual(2 * countEntries('small'));
+});
+
 test('writes that return a large field among small ones do not share an entry', () => {
   const scenario = startScenario(1, { limits: LIMITS }, { clients: 0 });
   scenario.request((client) => client.put('first', ''));

@@ -12,6 +12,7 @@ import { checkFieldDeadlines } from '../engine/collections/check-deadlines.ts';
 import { Sum } from '../engine/digest.ts';
 import type { StoreState } from '../engine/state.ts';
 import { BLOCK_UNITS, UNIT_BYTES } from '../engine/table/blocks.ts';
+import { LARGE_BYTES } from '../engine/table/large-keys.ts';
 import { roomUnitsMax } from '../engine/table/large-records.ts';
 import {
   isLease,
@@ -113,6 +114,9 @@ function checkTableCounters(table: Table): void {
   assert(leases === table.expiringLeases, 'internal', 'leases miscounted');
   assert(keys === table.keys, 'internal', 'keys miscounted');
   assert(expiringKeys + leases === table.expiringKeys, 'internal', 'deadlines miscounted');
+  const earliest = Math.min(...table.shards.map(({ expiry }) => expiry.deadline));
+  const isEarliest = leases > 0 || earliest === table.earliestDeadline();
+  assert(isEarliest, 'internal', 'the earliest deadline is out of date');
   const least =
     table.database === PAGES || table.database === CATALOG ? 0 : keys * KEY_OVERHEAD_BYTES;
   assert(table.logicalBytes >= least, 'internal', 'logical bytes too few');
@@ -137,6 +141,10 @@ function checkShard(state: StoreState, table: Table, index: number): number {
     if (table.database !== PAGES && !isOfTrail) {
       logicalBytes += logicalBytesOf(record, state.settings!.featureLevel);
     }
+    const { bytes, keyAt, keyBytes, valueBytes } = record;
+    const isNoted =
+      keyBytes + valueBytes < LARGE_BYTES || table.largeKeys.mayHave(bytes, keyAt, keyBytes);
+    assert(isNoted, 'internal', 'a large record is not counted');
     if (record.deadline !== NO_DEADLINE) {
       deadlines++;
       assert(

@@ -5,6 +5,7 @@ import { findInMap } from '../../../sim/world/key-lookup.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { Wyhash } from '../../base/hash.ts';
 import type { KeyLookup } from '../../base/key-lookup.ts';
+import { encodeCommandList } from '../commands/payload.ts';
 import { OPERATION } from '../types.ts';
 import { keyed, put, Replica } from './testing/fixture.ts';
 
@@ -63,6 +64,29 @@ test('reads use the results of native key lookup', () => {
   expect(replica.read(gets([...KEYS, 'none'])).map(({ value }) => value)).toEqual([...KEYS, '']);
   expect(keyLookup.found).toBe(KEYS.length + 1);
   expect(replica.ttl('key 3')).toBe('-1');
+});
+
+const words = (...line: string[]) => ({
+  operation: OPERATION.COMMANDS,
+  value: encodeCommandList([{ words: line }]),
+});
+
+test('a write of many keys looks them up in batches, which changes no result', () => {
+  const keyLookup = new TestKeyLookup();
+  const [plain, withLookup] = [Replica.formed(), Replica.formed({}, { keyLookup })];
+  const pairs = (keys: readonly string[]) => keys.flatMap((key, at) => [key, `value ${at}`]);
+  const writes = [
+    put('key 1', 'before'),
+    words('MSET', ...pairs([...KEYS, 'key 5'])),
+    put('key 2', 'after'),
+    words('DEL', ...KEYS.slice(10, 90)),
+    words('MSETNX', ...pairs(KEYS.slice(20, 30))),
+    words('SET', 'key 3', 'last', 'XX', 'GET'),
+  ];
+  expect(withLookup.run(writes)).toEqual(plain.run(writes));
+  expect(keyLookup.found).toBeGreaterThan(KEYS.length + 80);
+  expect(withLookup.get('key 5').value).toBe(`value ${KEYS.length}`);
+  expect(withLookup.snapshot()).toEqual(plain.snapshot());
 });
 
 test('a key that changes within a batch is found at its new address', () => {

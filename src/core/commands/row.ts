@@ -16,7 +16,7 @@ import type { Collection } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';
-import type { Payload } from './steps.ts';
+import type { Steps } from './steps.ts';
 import type { RespWriter } from './writer.ts';
 
 /**
@@ -147,7 +147,7 @@ export const PAIRS: KeyWords = [1, -1, 2];
 /** A command that is being translated: its words in, a transaction's steps out. */
 export interface Translation {
   readonly args: Arguments;
-  readonly payload: Payload;
+  readonly payload: Steps;
   readonly database: number;
   /** The database of the target of a RENAME or COPY step. Another one needs feature level 4. */
   targetDatabase: number;

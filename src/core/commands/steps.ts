@@ -17,7 +17,28 @@ const NONE = new Uint8Array(0);
 const TWO_32 = 0x1_0000_0000;
 const KEY_LENGTH_AT = 20;
 
-export class Payload {
+/** What a command's translation may do. In apply, the steps are not encoded (engine/transactions/word-steps.ts). */
+export interface Steps {
+  hasFlush: boolean;
+  /** Announces a step on each word. */
+  expect(args: Arguments): void;
+  /** Adds a command whose key is a word of `args`. */
+  add(operation: number, args: Arguments, word: number): this;
+  addWithKey(operation: number, key?: Uint8Array): this;
+  condition(condition: number): this;
+  expiry(expiry: number, ms: number): this;
+  flags(flags: number): this;
+  /** `number` must be exact, and fit 64 bits with or without a sign. */
+  number(number: number): this;
+  second(second: number): this;
+  value(args: Arguments, word: number): this;
+  valueBytes(value: Uint8Array): this;
+  /** Sets the value to a second key. */
+  target(args: Arguments, word: number): this;
+  expected(args: Arguments, word: number): this;
+}
+
+export class Payload implements Steps {
   bytes = new Uint8Array(BYTES_FIRST);
   used = TX_HEAD_BYTES;
   /** The number of conditions and commands. */
@@ -39,19 +60,12 @@ export class Payload {
     this.hasFlush = false;
   }
 
-  /** Goes on in a new buffer. The old one lives as long as something refers to its steps. */
-  renew(size: number): void {
-    this.#resize(size, 0);
-    this.used = TX_HEAD_BYTES;
-  }
-
   /** Makes room for a step on each word, so that a long command allocates once. */
   expect(args: Arguments): void {
     const size = this.used + args.spanBytes + TX_COMMAND_BYTES * args.count;
     if (size > 2 * this.bytes.length) this.#resize(size, this.used);
   }
 
-  /** Adds a command whose key is a word of `args`. */
   add(operation: number, args: Arguments, word: number): this {
     return this.#add(operation, args.source, args.at[word]!, args.bytes[word]!);
   }
@@ -75,7 +89,6 @@ export class Payload {
     return this;
   }
 
-  /** `number` must be exact, and fit 64 bits with or without a sign. */
   number(number: number): this {
     return this.#putI64(4, number);
   }
@@ -92,7 +105,6 @@ export class Payload {
     return this.#putString(8, value, 0, value.length);
   }
 
-  /** Sets the value to a second key. */
   target(args: Arguments, word: number): this {
     this.hasLongKey ||= args.bytes[word]! > KEY_BYTES_MAX;
     return this.value(args, word);

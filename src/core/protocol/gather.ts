@@ -7,6 +7,7 @@
  * 3. A large buffer is freed with its frame. A small one is reused.
  */
 
+const NO_BYTES = new Uint8Array(0);
 const SMALL_BYTES = 4 * 1024;
 const KEPT_BYTES_MAX = 64 * 1024;
 const UNKNOWN_BYTES = 0x3fff_ffff;
@@ -16,7 +17,7 @@ export interface Gather {
   used: number;
 }
 
-export const newGather = (): Gather => ({ bytes: new Uint8Array(0), used: 0 });
+export const newGather = (): Gather => ({ bytes: NO_BYTES, used: 0 });
 
 /**
  * Copies from `source` at `at` until `gather` holds `wanted` bytes or `source` ends. Returns the
@@ -60,13 +61,13 @@ export const largeBytes = ({ bytes }: Gather): number =>
 /** Resets the buffer after its frame is consumed. */
 export function emptyGather(gather: Gather): void {
   gather.used = 0;
-  if (gather.bytes.length > KEPT_BYTES_MAX) gather.bytes = new Uint8Array(0);
+  if (gather.bytes.length > KEPT_BYTES_MAX) gather.bytes = NO_BYTES;
 }
 
 /** Returns the frame. The caller owns the bytes. */
 export function takeGathered(gather: Gather): Uint8Array {
   const bytes = gather.bytes.subarray(0, gather.used);
-  gather.bytes = new Uint8Array(0);
+  gather.bytes = NO_BYTES;
   gather.used = 0;
   return bytes;
 }

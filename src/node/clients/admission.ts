@@ -28,7 +28,7 @@ export class Admission {
     this.#net = net;
   }
 
-  get #hasWaiting(): boolean {
+  #hasWaiting(): boolean {
     return this.#waiting.length > 0;
   }
 
@@ -56,11 +56,11 @@ export class Admission {
   }
 
   forget(id: ConnectionId): void {
-    if (this.#hasWaiting) this.#waiting = this.#waiting.filter((it) => it.id !== id);
+    if (this.#hasWaiting()) this.#waiting = this.#waiting.filter((it) => it.id !== id);
   }
 
   closeSilent(now: Millis): void {
-    while (this.#hasWaiting && now - this.#waiting[0]!.since >= WAIT_MS) {
+    while (this.#hasWaiting() && now - this.#waiting[0]!.since >= WAIT_MS) {
       this.#net.close(this.#waiting.shift()!.id, true);
     }
   }

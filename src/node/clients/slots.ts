@@ -37,7 +37,8 @@ export const SLOT = {
 /** In place of a slot's group: it has parts in several, or it waits for requests of others. */
 export const SEVERAL = 0xffff;
 
-const ROWS_INITIAL = 16;
+/** No column exceeds 64 bytes. A longer typed array is allocated outside the heap, which is slow. */
+const ROWS_INITIAL = 8;
 
 /** By command byte: 1 for a write. */
 const WRITES = Uint8Array.from({ length: 256 }, (_, command) => {

@@ -18,6 +18,7 @@ import {
   lastKey,
   someKey,
 } from '../../core/commands/row.ts';
+import { LARGE_BYTES } from '../../core/engine/table/large-keys.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/range.ts';
 import { coversKey, NAME_BYTES_MAX } from '../../core/features/search/definitions/definition.ts';
 import type { SearchIndexes } from '../../core/features/search/index/search-indexes.ts';
@@ -30,7 +31,7 @@ import type { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { RecentCells } from './recent-cells.ts';
 import type { KeyName } from './recent-sizes.ts';
-import { LARGE_BYTES, ValueSizes } from './value-sizes.ts';
+import { ValueSizes } from './value-sizes.ts';
 import type { RequestsView } from './view.ts';
 
 /** A report such as CLIENT LIST has a line for each connection. */
@@ -214,6 +215,12 @@ export class Estimator {
     return this.sizes.hasTrees(node) || this.#recent.hasAny(node.now);
   }
 
+  #mayFindLargeCells(node: RequestsView, command: Command, args: Arguments): boolean {
+    return someKey(command, args, ({ at, bytes }, word) =>
+      this.sizes.mayHaveLargeCells(node, this.#keyAt(at[word]!, bytes[word]!)),
+    );
+  }
+
   #copyWork(node: RequestsView, key: KeyName): number {
     if (!this.#mayFindManyCells(node)) return 0;
     const { count, bytes } = this.sizes.cellsOf(node, key);
@@ -243,7 +250,9 @@ export class Estimator {
     if (hasFlag(command, COMMAND.SHALLOW)) return work;
     const visitsMax = portion === null ? CELLS_MAX : portion.cells(args, CELLS_MAX);
     const isFew = visitsMax <= FEW_CELLS;
-    if (!sizes.hasLarge(node) && (isFew || !this.#mayFindManyCells(node))) return work;
+    const isSmall = !sizes.hasLarge(node);
+    if (isFew && (isSmall || !this.#mayFindLargeCells(node, command, args))) return work;
+    if (isSmall && !this.#mayFindManyCells(node)) return work;
     return Math.min(work + this.#visitsWork(node, command, args, visitsMax), WORK_MAX);
   }
 

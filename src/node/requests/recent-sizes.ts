@@ -2,7 +2,7 @@
  * Keeps a size for each key during the period in which it was noted, and during the next. A period
  * starts only with a lookup, so a size lasts for one to three periods.
  */
-import { Wyhash } from '../../base/hash.ts';
+import { signedCrc32c } from '../../base/crc32c.ts';
 
 /** A period takes this many keys before it counts as full. */
 const KEYS_MAX = 4096;
@@ -15,7 +15,6 @@ export interface KeyName {
 }
 
 export class RecentSizes {
-  readonly #hash = new Wyhash(0, 0);
   readonly #periodMs: number;
   #current = new Map<number, number>();
   #previous = new Map<number, number>();
@@ -40,9 +39,8 @@ export class RecentSizes {
       this.#current = new Map();
       this.#periodEnd = now + this.#periodMs;
     }
-    this.#hash.hash(source, at, at + bytes);
     // A map stores a small integer without an allocation.
-    return this.#hash.low >>> 2;
+    return signedCrc32c(source, at, at + bytes) >>> 2;
   }
 
   current(slot: number): number {

@@ -28,6 +28,7 @@ import { type CommandView, newCommandView, readCommand, rewritten } from '../../
 import { Arguments } from '../../core/commands/arguments.ts';
 import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { LARGE_BYTES } from '../../core/engine/table/large-keys.ts';
 import { ListReader } from '../../core/engine/transactions/payload-reader.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { isFreeingWrite } from '../../core/etcd/command.ts';
@@ -51,7 +52,6 @@ import {
 import type { RoutedRequest } from './batch.ts';
 import { Estimator, localWork, SLOW_PATH_WORK } from './estimate.ts';
 import { isGuessed } from './guesses.ts';
-import { LARGE_BYTES } from './value-sizes.ts';
 import type { RequestsView } from './view.ts';
 
 export const NO_OWNER = -1;
@@ -254,7 +254,7 @@ export class Summary {
   release(): void {
     if (this.#source === NO_BYTES) return;
     this.#source = NO_BYTES;
-    this.step.bytes = NO_BYTES;
+    this.step.release();
     if (this.prefixes.length > 0) clearList(this.prefixes);
     this.#list.end();
     this.#estimator.release();

@@ -1,14 +1,16 @@
 /**
  * Tells how large a key's value may be when a request that arrives now will run.
  *
- * 1. The store knows the present size. It is asked only if it has large values.
+ * 1. The store knows the present size. A key is looked up only if its record may be large.
  * 2. Writes that this node has accepted may not be applied here yet. So what they add to a key is
  *    remembered for one to three periods.
  * 3. A large write that another node has just accepted is not known.
  */
 import { TYPE } from '../../core/commands/collection.ts';
-import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/engine/collections/outsized-cell.ts';
+import { outsizedCellBytes } from '../../core/engine/collections/outsized-cell.ts';
 import { peekCollection, peekStream } from '../../core/engine/collections/peek.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { LARGE_BYTES, OUTSIZED_BYTES } from '../../core/engine/table/large-keys.ts';
 import { newRecordView, readRecord } from '../../core/engine/table/record.ts';
 import { HUGE_BYTES } from '../../core/engine/table/slab.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
@@ -16,8 +18,6 @@ import { findGroup } from '../common.ts';
 import { type KeyName, RecentSizes } from './recent-sizes.ts';
 import type { RequestsView } from './view.ts';
 
-/** A smaller value costs about as much as its key. */
-export const LARGE_BYTES = 2048;
 const PERIOD_MS = 1000;
 /** A write of this size is remembered even if its period is full. */
 const VERY_LARGE_BYTES = 64 * 1024;
@@ -61,6 +61,14 @@ export class ValueSizes {
     return false;
   }
 
+  /** Returns false if all cells of the key's collection are known to be small. It looks nothing up. */
+  mayHaveLargeCells(node: RequestsView, key: KeyName): boolean {
+    if (this.#addedTo(node, key) > 0 || this.#notedCell(node, key) > 0) return true;
+    const store = storeOf(node, key);
+    if (!store) return false;
+    return (store.pages.largeBlobs?.records ?? 0) > 0 || tableIfLarge(store, key) !== null;
+  }
+
   /** The cells of a collection and their bytes, with the large writes that it may still get. */
   cellsOf(node: RequestsView, key: KeyName): CellSizes {
     const store = storeOf(node, key);
@@ -68,7 +76,7 @@ export class ValueSizes {
     const isCollection = stored != null && stored.type !== TYPE.STRING;
     const bytes = (isCollection ? stored.bytes : 0) + this.#addedTo(node, key);
     const mayHaveOutsized = isCollection && stored.bytes >= OUTSIZED_BYTES;
-    if (mayHaveOutsized && store!.slab.largeRecords > 0) {
+    if (mayHaveOutsized && (store!.pages.largeBlobs?.outsizedParts ?? 0) > 0) {
       // A paused store may have changed half a tree, so the last finding stays in force then.
       const isPaused = store!.paused !== null;
       const found = isPaused
@@ -130,12 +138,11 @@ export class ValueSizes {
   }
 
   #storedSize(node: RequestsView, key: KeyName): number {
-    const { source, at, bytes, database } = key;
+    const { source, at, bytes } = key;
     const store = storeOf(node, key);
-    if (!store || store.slab.largeRecords === 0) return 0;
-    const { slab, tables } = store;
-    const table = database === 0 ? tables[0] : tables.find((each) => each.database === database);
+    const table = store ? tableIfLarge(store, key) : null;
     if (table?.locate(source, at, at + bytes) !== true) return 0;
+    const { slab } = table;
     const record = this.#record;
     readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
     record.bytes = NO_BYTES;
@@ -145,5 +152,11 @@ export class ValueSizes {
 
 const storeOf = (node: RequestsView, { source, at, bytes }: KeyName) =>
   node.ring && findGroup(node, node.ring.ownerOf(source, at, at + bytes))?.store;
+
+/** The key's table, or null if the key's record is known to be small. */
+function tableIfLarge({ tables }: StoreState, { source, at, bytes, database }: KeyName) {
+  const table = database === 0 ? tables[0] : tables.find((each) => each.database === database);
+  return table?.largeKeys.mayHave(source, at, bytes) === true ? table : null;
+}
 
 const NO_BYTES = new Uint8Array(0);

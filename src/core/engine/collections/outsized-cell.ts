@@ -5,11 +5,9 @@
  * page on each level, and usually only the root. It may miss a cell, but never invents one.
  */
 import { getU16, getU32 } from '../../../base/bytes.ts';
+import { OUTSIZED_BYTES } from '../table/large-keys.ts';
 import { CHILD, cellHeadOf, childBytesOf, getU48, PAGE, quotaOfCell } from './page.ts';
 import type { Pages } from './page-table.ts';
-
-/** The search ignores a smaller excess. */
-export const OUTSIZED_BYTES = 64 * 1024;
 
 /** Returns the cell's flat bytes, or 0. No request may be changing the tree. */
 export function outsizedCellBytes(pages: Pages, root: number): number {

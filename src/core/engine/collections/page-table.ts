@@ -13,7 +13,6 @@
  */
 import { assert } from '../../../base/assert.ts';
 import { getU32, putU16, putU32 } from '../../../base/bytes.ts';
-import { copyWords } from '../../../base/copier.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
@@ -25,6 +24,7 @@ import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { UNIT_BYTES } from '../table/blocks.ts';
 import { PageHash } from '../table/key-hash.ts';
+import type { LargeKeys } from '../table/large-keys.ts';
 import { allocateRecord } from '../table/large-records.ts';
 import {
   CRC_AT,
@@ -104,6 +104,11 @@ export class Pages {
     let last = tables[tables.length - 1]!;
     if (last.database === ETCD) last = tables[tables.length - 2]!;
     return last.database === PAGES ? last.keys : 0;
+  }
+
+  /** Counts the large keys and values of cells. Null: there is no tree. */
+  get largeBlobs(): LargeKeys | null {
+    return this.isUnused ? null : this.#table().largeKeys;
   }
 
   /** The records that this entry has added. */
@@ -337,8 +342,7 @@ export class Pages {
     const bytes = slab.bytesAt(moved);
     const at = slab.offsetAt(moved);
     const from = slab.offsetAt(address);
-    if (bytes === slab.bytesAt(address)) bytes.copyWithin(at, from, from + kept);
-    else copyWords(slab.blocks.viewAt(moved), at, slab.blocks.viewAt(address), from, kept);
+    copyBytes(bytes, at, slab.bytesAt(address), from, kept);
     if (size > oldSize) bytes.fill(0, at + kept, at + VALUE_AT + size);
     putU16(bytes, at, size);
     const table = this.#table();

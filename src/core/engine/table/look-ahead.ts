@@ -21,7 +21,9 @@ const NONE = new Uint8Array(0);
 export class LookAhead implements FoundKeys {
   #bytes: Uint8Array = NONE;
   count = 0;
+  /** The rows of the key and of the value that were asked for last. */
   #next = 0;
+  #nextValue = 0;
   readonly from = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly to = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly high = new Uint32Array(LOOK_AHEAD_KEYS);
@@ -52,6 +54,7 @@ export class LookAhead implements FoundKeys {
     this.#bytes = bytes;
     this.count = 0;
     this.#next = 0;
+    this.#nextValue = 0;
     this.isSkipped = false;
     this.hasCrcs = false;
     this.hasNativeResults = false;
@@ -79,16 +82,18 @@ export class LookAhead implements FoundKeys {
     this.begin(NONE);
   }
 
-  /** Whether `crc` is that of the value in bytes [from, to). It belongs to the key located last. */
+  /** Whether `crc` is that of the value in bytes [from, to). Ask for values in their order. */
   hasCrcOf(bytes: Uint8Array, from: number, to: number): boolean {
-    const row = this.#next;
-    if (!this.hasCrcs || bytes !== this.#bytes || row >= this.count) return false;
-    return this.valueFrom[row] === from && this.valueTo[row] === to;
+    if (!this.hasCrcs || bytes !== this.#bytes) return false;
+    let row = this.#nextValue;
+    while (row < this.count && this.valueFrom[row]! < from) row++;
+    this.#nextValue = row;
+    return row < this.count && this.valueFrom[row] === from && this.valueTo[row] === to;
   }
 
   /** It is signed, so that V8 need not box it. */
   get crc(): number {
-    return this.valueCrc[this.#next]! | 0;
+    return this.valueCrc[this.#nextValue]! | 0;
   }
 
   /** The row of the key that starts at `from`; -1 if it was not prefetched. */

@@ -84,9 +84,12 @@ export interface RecordView {
 export const isLease = ({ isTyped, bytes, valueAt }: RecordView): boolean =>
   isTyped && bytes[valueAt] === TYPE.LEASE;
 
+/** An empty typed array costs ten times as much as one of a few bytes. */
+const NO_BYTES = new Uint8Array(0);
+
 export function newRecordView(): RecordView {
   return {
-    bytes: new Uint8Array(0),
+    bytes: NO_BYTES,
     keyAt: 0,
     keyBytes: 0,
     valueAt: 0,

@@ -22,8 +22,10 @@ import { discountOfTyped, quotaOfTyped } from '../collections/typed-value.ts';
 import { type Element, Sum } from '../digest.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { PageAddresses } from '../page-addresses.ts';
+import { Earliest } from './earliest.ts';
 import { ExpiryHeap } from './expiry.ts';
 import { type KeyHash, PageHash } from './key-hash.ts';
+import { LARGE_BYTES, LargeKeys } from './large-keys.ts';
 import { LookAhead } from './look-ahead.ts';
 import {
   hasPassed,
@@ -95,10 +97,9 @@ export class Table {
   hashLow = ZERO_DOUBLE;
   slot = 0;
   address = 0;
-  /** Every turn asks for the earliest deadline, and finding it visits all shards. */
-  #earliest = Number.POSITIVE_INFINITY;
-  #earliestLease = Number.POSITIVE_INFINITY;
-  #isEarliestKnown = false;
+  readonly largeKeys = new LargeKeys();
+  readonly #earliest: Earliest;
+  readonly #earliestLease: Earliest;
   /** The record between `beginRenewal` and `endRenewal` was a lease. */
   #wasLease = false;
   readonly #hash: KeyHash;
@@ -127,6 +128,8 @@ export class Table {
       return new Shard(own, new ExpiryHeap(slab.blocks, order), new Sum());
     });
     this.leases = this.shards.map(() => new ExpiryHeap(slab.blocks, order));
+    this.#earliest = new Earliest(this.shards.map(({ expiry }) => expiry));
+    this.#earliestLease = new Earliest(this.leases);
     this.map = new TableMap(this.shards, slab.blocks);
   }
 
@@ -274,17 +277,17 @@ export class Table {
   /** The same for a record that has a deadline before and after, and stays at its address. */
   beginRenewal(): void {
     this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(this.address));
-    this.#countRecord(-1);
+    this.#countRecord(this.address, -1);
     this.#wasLease = this.#share.isLease;
   }
 
   endRenewal(): void {
     const shard = this.shards[shardOf(this.hashHigh)]!;
     shard.digest.add(this.elementOf(this.address));
-    this.#countRecord(1);
+    this.#countRecord(this.address, 1);
     if (this.#wasLease === this.#share.isLease) {
       this.#heapOf(this.#wasLease).renew(this.address);
-      this.#isEarliestKnown = false;
+      this.#noteHeap(this.#wasLease);
     } else {
       this.#removeDeadline(this.address, this.#wasLease);
       this.#addDeadline(this.address);
@@ -385,20 +388,9 @@ export class Table {
   /** The earliest deadline; Infinity when there is none. */
   earliestDeadline(): number {
     if (this.expiringKeys === 0) return Number.POSITIVE_INFINITY;
-    if (!this.#isEarliestKnown) this.#findEarliest();
-    return Math.min(this.#earliest, this.leaseClock.inLogTime(this.#earliestLease));
-  }
-
-  #findEarliest(): void {
-    let earliest = Number.POSITIVE_INFINITY;
-    for (const shard of this.shards) earliest = Math.min(earliest, shard.expiry.deadline);
-    this.#earliest = earliest;
-    earliest = Number.POSITIVE_INFINITY;
-    if (this.expiringLeases > 0) {
-      for (const heap of this.leases) earliest = Math.min(earliest, heap.deadline);
-    }
-    this.#earliestLease = earliest;
-    this.#isEarliestKnown = true;
+    const { deadline } = this.#earliest;
+    if (this.expiringLeases === 0) return deadline;
+    return Math.min(deadline, this.leaseClock.inLogTime(this.#earliestLease.deadline));
   }
 
   /** The number of records whose deadline has passed at `time`, up to `most`. */
@@ -442,34 +434,24 @@ export class Table {
     sum.high = high >>> 0;
   }
 
-  /**
-   * The record that expires first, by (deadline, hash); 0 if none has a deadline. Shards are in
-   * hash order, so the first shard wins a tie.
-   */
+  /** The record that expires first, by (deadline, hash); 0 if none has a deadline. */
   firstToExpire(): number {
-    let first = 0;
-    if (this.expiringKeys === 0) return first;
-    let earliest = Number.POSITIVE_INFINITY;
-    for (const shard of this.shards) {
-      if (shard.expiry.deadline >= earliest) continue;
-      earliest = shard.expiry.deadline;
-      first = shard.expiry.first;
-    }
+    const first = this.expiringKeys > this.expiringLeases ? this.#earliest.first : 0;
     if (this.expiringLeases === 0) return first;
-    const lease = this.leases.reduce((best, heap) => (heap.deadline < best.deadline ? heap : best));
-    const gap = this.leaseClock.inLogTime(lease.deadline) - earliest;
+    const lease = this.#earliestLease;
+    const gap = this.leaseClock.inLogTime(lease.deadline) - this.#earliest.deadline;
     return (gap || this.#compareRecords(lease.first, first)) < 0 ? lease.first : first;
   }
 
   #trackRecord(shard: Shard, address: number): void {
     shard.digest.add(this.elementOf(address));
-    this.#countRecord(1);
+    this.#countRecord(address, 1);
     if (this.#share.hasDeadline) this.#addDeadline(address);
   }
 
   #untrackRecord(shard: Shard, address: number): void {
     shard.digest.subtract(this.elementOf(address));
-    this.#countRecord(-1);
+    this.#countRecord(address, -1);
     if (this.#share.hasDeadline) this.#removeDeadline(address, this.#share.isLease);
   }
 
@@ -479,28 +461,34 @@ export class Table {
     return isForLeases ? this.leases[shard]! : this.shards[shard]!.expiry;
   }
 
+  /** Call it after a change of that heap. */
+  #noteHeap(isForLeases: boolean): void {
+    (isForLeases ? this.#earliestLease : this.#earliest).note(shardOf(this.hashHigh));
+  }
+
   #addDeadline(address: number): void {
     const isOfLease = this.#share.isLease;
     this.#heapOf(isOfLease).add(address, this.hashHigh | 0);
     this.expiringKeys++;
     if (isOfLease) this.expiringLeases++;
-    this.#isEarliestKnown = false;
+    this.#noteHeap(isOfLease);
   }
 
   #removeDeadline(address: number, isOfLease: boolean): void {
     this.#heapOf(isOfLease).remove(address);
     this.expiringKeys--;
     if (isOfLease) this.expiringLeases--;
-    this.#isEarliestKnown = false;
+    this.#noteHeap(isOfLease);
   }
 
-  #countRecord(sign: number): void {
+  #countRecord(address: number, sign: number): void {
     const { storedBytes, logicalBytes, isTyped, heldElements } = this.#share;
     // A page counts 0, and -0 would make V8 change the table's shape and discard the code for it.
     if (logicalBytes > 0) this.logicalBytes += sign * logicalBytes;
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
     if (heldElements > 0) this.heldElements += sign * heldElements;
     if (isTyped) this.#countTyped(sign);
+    if (storedBytes >= LARGE_BYTES) this.largeKeys.count(this.slab, address, storedBytes, sign);
   }
 
   #countTyped(sign: number): void {

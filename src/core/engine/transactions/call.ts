@@ -17,7 +17,6 @@ import type { KeyEvent } from '../../commands/events.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import type { Run, Translation } from '../../commands/row.ts';
-import { Payload } from '../../commands/steps.ts';
 import type { WholeGroup } from '../../commands/whole-group.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
@@ -32,6 +31,7 @@ import { DraftMessages } from './draft-messages.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
 import { spareBytes } from './margin.ts';
 import type { ReadKeys } from './read-keys.ts';
+import { WordSteps } from './word-steps.ts';
 
 const NONE = new Uint8Array(0);
 /** Enough for a dense HyperLogLog. */
@@ -65,7 +65,7 @@ export class StoreCall implements Translation, KeySpace {
   /** The first request sets it. */
   store: StoreState | null = null;
   readonly group: WholeGroup;
-  readonly payload = new Payload();
+  readonly payload = new WordSteps();
   readonly rows = new Rows();
   readonly out = new RespWriter();
   readonly messages = new DraftMessages();

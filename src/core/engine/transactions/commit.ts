@@ -191,5 +191,5 @@ export function endDraft(context: TxContext, lane: ResultLane): void {
   dropIfDue(context, lane);
   draft.end();
   rows.clear();
-  command.bytes = NONE;
+  command.release();
 }

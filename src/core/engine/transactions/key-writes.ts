@@ -70,7 +70,7 @@ function set(context: TxContext, key: DraftKey): void {
   const isKept = command.expiry === EXPIRY.KEEP;
   const deadline = isKept ? NO_DEADLINE : deadlineOf(context);
   if (deadline > draft.logTime) {
-    draft.setValue(key, command.bytes, command.valueAt, command.valueBytes);
+    draft.setValue(key, command.valueSource, command.valueAt, command.valueBytes);
     if (!isKept) key.deadline = deadline;
     rows.push(STATUS.OK, draft.revision);
   } else if (key.exists) {
@@ -132,7 +132,7 @@ function comparable({ command, draft }: TxContext, deadline: number): number {
 function renameOrCopy(context: TxContext, key: DraftKey): void {
   const { command, draft, rows, call } = context;
   const target = draft.find(
-    command.bytes,
+    command.valueSource,
     command.valueAt,
     command.valueBytes,
     call.targetDatabase,
@@ -163,7 +163,7 @@ function* copyCollection({ draft, rows }: TxContext, key: DraftKey, target: Draf
 /** Both parsers refuse a large value by its length, so they need not see its edits. */
 function increment(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
-  const delta = { source: command.bytes, at: command.valueAt, bytes: command.valueBytes };
+  const delta = { source: command.valueSource, at: command.valueAt, bytes: command.valueBytes };
   const current = { source: key.value, at: key.valueAt, bytes: key.valueBytes };
   const sum = addI64(key.exists ? current : null, delta);
   if (sum === 'not-an-integer') rows.push(STATUS.NOT_AN_INTEGER, key.revision);
@@ -176,7 +176,7 @@ const FLOAT_DIGIT_WORK = 8 * WORK.STEP;
 
 function incrementFloat(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
-  const { bytes, valueAt, valueBytes } = command;
+  const { valueSource: bytes, valueAt, valueBytes } = command;
   const delta = parseLongDouble(bytes, valueAt, valueAt + valueBytes);
   const current = key.exists
     ? parseLongDouble(key.value, key.valueAt, key.valueAt + key.valueBytes)
@@ -199,7 +199,7 @@ function setSum({ draft, rows }: TxContext, key: DraftKey, text: Uint8Array): vo
 
 /** Writes the command's value at `offset` of the key's value. */
 function writeRange({ command, draft, rows }: TxContext, key: DraftKey, offset: number): void {
-  const { bytes, valueAt, valueBytes } = command;
+  const { valueSource: bytes, valueAt, valueBytes } = command;
   if (offset > VALUE_BYTES_MAX - valueBytes) {
     rows.push(STATUS.VALUE_TOO_LARGE, key.revision);
     return;

@@ -9,7 +9,7 @@
  *    store in between, until it returns true. Every call makes progress.
  */
 
-import { getU32BE, putU32BE } from '../../../base/bytes.ts';
+import { putU32BE } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
 import { splitPattern } from '../../access/rights.ts';
 import { WORK } from '../../budget/budget.ts';
@@ -43,17 +43,19 @@ function resume(context: TxContext, start: (context: TxContext) => Job): boolean
   return true;
 }
 
-const positionOf = ({ bytes, numberAt }: TxReader): Hashed => ({
-  hashHigh: getU32BE(bytes, numberAt),
-  hashLow: getU32BE(bytes, numberAt + 4),
+const positionOf = ({ numberHigh, numberLow }: TxReader): Hashed => ({
+  hashHigh: numberHigh >>> 0,
+  hashLow: numberLow >>> 0,
 });
+
+const patternOf = ({ valueSource, valueAt, valueBytes }: TxReader): Uint8Array =>
+  valueSource.subarray(valueAt, valueAt + valueBytes);
 
 /** The row's value: u64 next cursor, u32 keys, then a u32 length and the bytes of each key. */
 function* writePage(context: TxContext): Job {
   const { budget, call, command, draft, rows } = context;
   const { wantedType } = call;
-  const { bytes, valueAt, valueBytes } = command;
-  const glob = new Glob(bytes.subarray(valueAt, valueAt + valueBytes));
+  const glob = new Glob(patternOf(command));
   budget.spent += WORK.STEP * glob.takeSteps();
   rows.push(STATUS.VALUE, 0);
   const headAt = rows.used;
@@ -96,9 +98,10 @@ function* writePage(context: TxContext): Job {
 }
 
 /** What all keys of the page start with: its prefix, or else the start of its pattern. */
-function prefixOf({ bytes, expectedAt, expectedBytes, valueAt, valueBytes }: TxReader): Uint8Array {
+function prefixOf(step: TxReader): Uint8Array {
+  const { bytes, expectedAt, expectedBytes } = step;
   if (expectedBytes > 0) return bytes.subarray(expectedAt, expectedAt + expectedBytes);
-  return latin1Bytes(splitPattern(latin1(bytes.subarray(valueAt, valueAt + valueBytes))).start);
+  return latin1Bytes(splitPattern(latin1(patternOf(step))).start);
 }
 
 function hasPrefix({ bytes, expectedAt, expectedBytes }: TxReader, walk: KeyWalk): boolean {

@@ -3,6 +3,7 @@
  *
  *   0 u8 status · 3 zero bytes · 4 u64 revision · 12 u32 value bytes · value       big-endian
  */
+import { integerBytesOf, putInteger } from '../../../base/bytes.ts';
 import { Copier } from '../../../base/copier.ts';
 import { TX_RESULT_BYTES_MAX, TX_ROW_BYTES } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
@@ -49,12 +50,10 @@ export class TxRows {
     view.setUint32(this.#lengthAt, 0);
   }
 
+  /** `value` is a safe integer. */
   pushNumber(revision: number, value: number): void {
-    const text = `${value}`;
     this.push(STATUS.VALUE, revision);
-    const at = this.used;
-    if (!this.#extend(text.length)) return;
-    for (let n = 0; n < text.length; n++) this.bytes[at + n] = text.charCodeAt(n);
+    if (this.#extend(integerBytesOf(value))) putInteger(this.bytes, this.used, value);
   }
 
   append(source: Uint8Array, from: number, count: number): void {

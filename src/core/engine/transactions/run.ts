@@ -26,6 +26,7 @@ import { OPERATION, STATUS } from '../../types.ts';
 import { hasCapability } from '../databases.ts';
 import { noteRefusal } from '../quota/refusals.ts';
 import type { StoreState } from '../state.ts';
+import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
 import { hasRevision, reportedRevision } from './absence.ts';
 import type { StoreCall } from './call.ts';
 import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
@@ -39,6 +40,7 @@ import { hasOversizedRecord } from './long-keys.ts';
 import { PHASE, RUN } from './progress.ts';
 
 const NONE = new Uint8Array(0);
+const PREFETCHED_STEPS_MIN = 4;
 
 /**
  * Starts the TRANSACTION or READ that `view` describes. The caller sets the times in
@@ -56,7 +58,7 @@ export function runTransaction(
   const fault = command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION);
   if (fault !== null || (command.hasRequired && !hasCapability(state, SINCE.requiredWrites))) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
-    command.bytes = NONE;
+    command.release();
     return;
   }
   command.begin(bytes, valueAt, end);
@@ -144,14 +146,13 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
 export function beginSteps(context: TxContext, translate: (call: StoreCall) => Reply): Reply {
   const { call, draft, rows, progress, budget } = context;
   const { payload } = call;
-  // The draft refers to the steps of earlier commands, so these are appended.
-  const { used, count } = payload;
+  const { used } = payload;
+  payload.begin(call.args.source);
   call.targetDatabase = draft.database;
   call.wantedType = null;
   const reply = translate(call);
-  progress.stepsLeft = payload.count - count;
+  progress.stepsLeft = payload.count;
   budget.spent += payload.used - used;
-  context.command.beginAt(payload.bytes, used, payload.used);
   rows.used = 0;
   return reply;
 }
@@ -161,7 +162,7 @@ export function runSteps(context: TxContext): number {
   const { command, draft, rows, progress, budget } = context;
   for (; progress.stepsLeft > 0; progress.stepsLeft--) {
     if (budget.isSpent) return RUN.PAUSED;
-    if (!progress.isInStep) command.next();
+    if (!progress.isInStep) nextStep(context);
     const { used } = rows;
     progress.isInStep = !runStep(context);
     budget.spent += WORK.KEY + rows.used - used;
@@ -171,6 +172,24 @@ export function runSteps(context: TxContext): number {
     if (command.flags === TX_FLAG.REQUIRED && rows.status > STATUS.SKIPPED) return RUN.FAILED;
   }
   return RUN.DONE;
+}
+
+/**
+ * A write with many steps prefetches their keys, in place of those of the entry's next commands. A
+ * read does not, because its batch goes by the rows of the look-ahead.
+ */
+function nextStep({ command, call, draft, progress }: TxContext): void {
+  if (!progress.isWords) {
+    command.next();
+    return;
+  }
+  const { payload } = call;
+  const isMany = progress.stepsLeft >= PREFETCHED_STEPS_MIN && !progress.isRead;
+  // Only the look-ahead of database 0 is reset when the entry pauses or ends.
+  if (isMany && payload.taken % LOOK_AHEAD_KEYS === 0 && draft.database === 0 && !call.isInScript) {
+    payload.prefetch(draft.table);
+  }
+  payload.next(command);
 }
 
 /** Returns false if the step has paused. */

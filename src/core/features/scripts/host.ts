@@ -34,7 +34,12 @@ import type { StoreState } from '../../engine/state.ts';
 import { namesMissingLongKey } from '../../engine/transactions/long-keys.ts';
 import { RUN } from '../../engine/transactions/progress.ts';
 import { beginSteps, runSteps } from '../../engine/transactions/run.ts';
-import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import {
+  TX_BYTES_MAX,
+  TX_HEAD_BYTES,
+  TX_RESULT_BYTES_MAX,
+  TX_WORK_BYTES_MAX,
+} from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { evictionOf } from '../eviction/public.ts';
 import { heldPopsOf } from '../redelivery/public.ts';
@@ -49,8 +54,8 @@ const NONE = new Uint8Array(0);
 /** These two bound the memory of a long script: the words and steps of its commands, and its draft. */
 export const SENT_BYTES_MAX = TX_WORK_BYTES_MAX;
 export const DRAFT_KEYS_MAX = 1 << 20;
-/** A long script's steps fill buffers of about this size. */
-const STEPS_BUFFER_BYTES = 256 * 1024;
+/** After so many bytes of a long script's steps, they count from the start towards TX_BYTES_MAX. */
+const STEPS_RUN_BYTES = 256 * 1024;
 
 export class Host implements ScriptHost {
   rights: Rights = ALL_RIGHTS;
@@ -294,7 +299,7 @@ export class Host implements ScriptHost {
     else {
       const { payload } = call;
       const { mayBeLong } = this.fuel;
-      if (mayBeLong && payload.used > STEPS_BUFFER_BYTES) payload.renew(2 * STEPS_BUFFER_BYTES);
+      if (mayBeLong && payload.used > STEPS_RUN_BYTES) payload.used = TX_HEAD_BYTES;
       const { used } = payload;
       call.isPaged = (command.flags & COMMAND.PAGED) !== 0;
       this.#reply = beginSteps(context, command.translate!);

@@ -25,7 +25,7 @@ export class Excerpt {
     this.#name = name;
     this.#count = args.count;
     this.#firstSecret = firstSecret;
-    const copied = Math.min(this.#shown, firstSecret);
+    const copied = Math.min(this.#shown(), firstSecret);
     let size = 0;
     for (let word = 0; word < copied; word++)
       size += Math.min(args.bytes[word]!, this.#wordBytesMax);
@@ -41,7 +41,7 @@ export class Excerpt {
   /** What is left out is described as in Redis' slow log. */
   words(): string[] {
     const words = this.#name === null ? [] : [this.#name];
-    const shown = this.#shown;
+    const shown = this.#shown();
     for (let word = 0, at = 0; word < shown; word++) {
       if (word >= this.#firstSecret) {
         words.push(REDACTED);
@@ -57,7 +57,8 @@ export class Excerpt {
     return words;
   }
 
-  get #shown(): number {
+  /** No getter: V8 calls its runtime for a private one. */
+  #shown(): number {
     return this.#count > this.#wordsMax ? this.#wordsMax - 1 : this.#count;
   }
 }

@@ -36,6 +36,14 @@ describe('the home group works as one group does', () => {
     expect(worker.texts(1)).toEqual([bulk('job')]);
   });
 
+  test('it may hold all of maxmemory, of which a spread key gets only a share', () => {
+    const client = new SpreadCluster({}, { named: { ...named, maxmemory: 12_000 } }).connect();
+    const value = 'v'.repeat(8_000);
+    const refused = expect.stringMatching(/^-OOM/);
+    const replies = ['job', 'cache:1', 'other'].flatMap((key) => client.ask(`SET ${key} ${value}`));
+    expect(replies).toEqual([OK, refused, refused]);
+  });
+
   test('a lease holds keys of any name', () => {
     const client = start().connect();
     client.send(['MSET a 1 b 2', 'LEASE GRANT lock 60000']);

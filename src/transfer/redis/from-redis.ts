@@ -54,9 +54,11 @@ export class RedisImport {
     this.#target = target;
     this.#tally = tally;
     this.#progress = progress;
-    this.#reader = source.reader({
-      note: (text) => accountOf(progress).miss({ part: 'keys', text, count: null }),
-    });
+    this.#reader = source.reader(
+      { note: (text) => accountOf(progress).miss({ part: 'keys', text, count: null }) },
+      (key, what) =>
+        listKey(progress, { key, type: 'stream', reason: `lacks ${what}` }, this.#database),
+    );
   }
 
   async run({ copies }: Plan, pattern: string): Promise<void> {

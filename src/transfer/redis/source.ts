@@ -4,6 +4,7 @@ import { encodeUtf8 } from '../../base/text.ts';
 import { addressText } from '../../client/address.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
+import type { Server } from '../pages.ts';
 import { KeyReader, type ReaderOptions } from '../reader.ts';
 import { lossOf, refusalOf } from './advice.ts';
 import { clockByField, clockByKey, clockByTime, type Reading } from './clocks.ts';
@@ -70,8 +71,9 @@ export class Source {
   }
 
   /** Returns a reader of the selected database. */
-  reader(options: Omit<ReaderOptions, 'tells'>): KeyReader {
+  reader(options: Omit<ReaderOptions, 'tells'>, lacks: Server['lacks'] = () => {}): KeyReader {
     const server = {
+      lacks,
       send: this.send.bind(this),
       refusalOf: (command: string, reply: RespReply) =>
         refusalOf(this.name, command, textOf(reply)!),

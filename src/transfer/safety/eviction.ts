@@ -137,13 +137,13 @@ function excessOf(name: string, memory: Memory): string | null {
 function raiseText(memory: Memory, eachBytes: number, homeBytes: number): string {
   const inMib = (bytes: number): number => Math.ceil(Math.min(bytes, QUOTA_BYTES_MAX) / MIB);
   const [each, home] = [inMib(eachBytes), inMib(homeBytes)];
-  const wanted = {
-    quota: Math.max(each, home),
-    maxmemory: Math.max(each * dataGroupCount(memory.groups), home * (memory.home?.divisor ?? 0)),
-  };
-  const commands = (['quota', 'maxmemory'] as const)
-    .filter((name) => memory[name] > 0 && memory[name] < wanted[name] * MIB)
-    .map((name) => `\`kv config set ${name} ${wanted[name]}MiB\``);
+  const [quota, groups] = [Math.max(each, home), dataGroupCount(memory.groups)];
+  const maxmemory = Math.max(each * groups, home * (memory.home?.divisor ?? 0));
+  const needsMaxmemory = memory.maxmemory > 0 && memory.maxmemory < maxmemory * MIB;
+  const commands = [
+    ...(memory.quota < quota * MIB ? [`\`kv config set quota ${quota}MiB\``] : []),
+    ...(needsMaxmemory ? [`\`kv config set maxmemory ${maxmemory}MiB\``] : []),
+  ];
   if (commands.length === 0) return 'No group can hold more, so spread the keys over more groups';
   return `Run ${commands.join(' and ')} there`;
 }

@@ -1,7 +1,10 @@
 /** One append-only file: perhaps a snapshot in RDB's format, and then commands. */
 
 import type { FileHandle } from 'node:fs/promises';
+import { whyRounded } from '../../core/features/json/rounding.ts';
+import type { Change } from '../../core/features/replayed/stream-words.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { accountOf } from '../account.ts';
 import { Content } from '../files/content.ts';
 import { FileFault } from '../files/records.ts';
 import { CommandStream } from '../follow/command-stream.ts';
@@ -10,9 +13,16 @@ import { loadSnapshot } from '../follow/snapshot.ts';
 import { StreamFault, type Unit } from '../follow/units.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import { RdbFile } from '../rdb/rdb-file.ts';
+import { isAmbiguous } from '../redis/rewrites.ts';
 import { demandKeys } from '../safety/second-check.ts';
 
 const START_BYTES = 64;
+const DOCUMENT_WORD = 3;
+
+/** Whether the replay of a command of Valkey may give another document than Valkey has. */
+const mayDiffer = (change: Change): boolean =>
+  isAmbiguous(change) ||
+  (change.command.name === 'json.set' && whyRounded(change.args.view(DOCUMENT_WORD)) !== null);
 
 /** Whether the file starts with a command, perhaps after a timestamp. */
 export async function startsWithCommand(handle: FileHandle): Promise<boolean> {
@@ -52,17 +62,28 @@ export class AofFile {
     return new AofFile(path, await Content.of(handle), snapshot, progress);
   }
 
-  async check(): Promise<void> {
+  /** Only a snapshot tells which server has written it. */
+  async isOfValkey(): Promise<boolean> {
+    const start = await this.#content.start(START_BYTES);
+    return this.#snapshot !== null && start.includes('valkey-ver');
+  }
+
+  async check(isOfValkey: boolean): Promise<void> {
+    let doubtful = 0;
     if (this.#snapshot !== null) await this.#checkSnapshot(this.#snapshot);
     const count = (units: Iterable<Unit>): [] => {
       for (const { changes } of units) {
         this.commands += changes.length;
+        if (isOfValkey) doubtful += changes.filter(mayDiffer).length;
       }
       return [];
     };
     const stream = new CommandStream(null, markAt(this.#start), count);
     this.length = await this.#feed(stream, 'checking', Number.POSITIVE_INFINITY).catch(placed(0));
     this.end = stream.mark.offset;
+    const cause = `${this.path} has ${countText(doubtful, 'JSON command')} whose paths or numbers may mean something else here than in Valkey`;
+    const text = `${cause}. Have Valkey SAVE, and import its dump.rdb`;
+    accountOf(this.#progress).miss({ part: 'keys', text, count: doubtful === 0 ? 0 : null });
   }
 
   /**

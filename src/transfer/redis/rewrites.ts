@@ -92,7 +92,7 @@ const isRoot = (args: Arguments, word: number): boolean =>
   word >= args.count || rootPathOf(args.span(word)) !== null;
 
 /** Setting or deleting the root means the same in every JSON module. */
-const isAmbiguous = ({ command, args }: Change): boolean =>
+export const isAmbiguous = ({ command, args }: Change): boolean =>
   command.group === 'json' && !(isRoot(args, 2) && /^json\.(set|del|forget)$/.test(command.name));
 
 /**

@@ -48,7 +48,7 @@ async function stallResharding(owner: Address, fresh: Address, cluster: Cluster)
   await move.follow();
   assert.match(await move.step('--compare'), /compared 2 keys; 0 differ/);
   for (const node of [owner, fresh]) await ask(node, 'ACL', 'SETUSER', 'default', '-cluster|nodes');
-  demandEnd(await move.try('--compare'), EXIT.OK, /may not run CLUSTER NODES/);
+  demandEnd(await move.try('--compare'), EXIT.ERROR, /may not run CLUSTER NODES/);
 }
 
 async function evict(redis: Address, cluster: Cluster): Promise<void> {
@@ -59,6 +59,7 @@ async function evict(redis: Address, cluster: Cluster): Promise<void> {
   using move = new Move(redis, cluster);
   const [advice] = /CONFIG SET maxmemory .*/.exec(await move.step('--check'))!;
   await move.follow();
+  assert.match(move.said, /warning: a cut-over would be refused\. .* evicts keys/);
   demandEnd(await move.try('--cut-over'), EXIT.ERROR, /no cut-over: .* evicts keys/);
   assert.equal(await ask(node, ...advice.split(' ')), 'OK');
   await move.cutOver();

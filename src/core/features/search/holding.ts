@@ -213,7 +213,11 @@ export const SEARCH_DECLARATIONS: Holding = {
     reserve,
     whole: restorer,
     afterSomeKeys: (state, keys, target) =>
-      declareAgain(catalogOf(state), keys, target, SEARCH_DECLARATIONS),
+      declareAgain(
+        { catalog: catalogOf(state), built: builtIndexesOf(state), keys },
+        target,
+        SEARCH_DECLARATIONS,
+      ),
   },
   standby: {
     mirror,

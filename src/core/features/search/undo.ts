@@ -26,10 +26,17 @@ function coversSome(index: Definition, keys: Iterable<KeyName>): boolean {
   return false;
 }
 
-/** `catalog` is that of the restored moment, and `keys` are the keys that the restore has taken from it. */
+/** A group as it was at the restored moment. */
+interface Moment {
+  readonly catalog: SearchCatalog;
+  /** The indexes whose builds had ended. Another one may wait for quota again, and is no gap then. */
+  readonly built: readonly string[];
+  /** The keys that the restore has taken. */
+  keys(): Iterable<KeyName>;
+}
+
 export function* declareAgain(
-  catalog: SearchCatalog,
-  keys: () => Iterable<KeyName>,
+  { catalog, built, keys }: Moment,
   target: ServingTarget,
   part: SourcePart,
 ): Talk {
@@ -40,7 +47,9 @@ export function* declareAgain(
     if (!wanted.some(({ name }) => name === it[isAlias(it) ? 2 : 1])) continue;
     const own = held?.find(([, name]) => name === it[1]);
     const differs = own !== undefined && !isSame(own, it);
-    const cause = differs ? 'it has another one of this name' : yield* whyMissing(it, target);
+    const cause = differs
+      ? 'it has another one of this name'
+      : yield* whyMissing(it, built, target);
     if (cause === null) continue;
     const command = bytesOfWords(it).map(printable).map(shellWord).join(' ');
     const text = `the cluster lacks ${declarationText(it, printable)}: ${cause}. It was: ${command}`;
@@ -49,7 +58,11 @@ export function* declareAgain(
 }
 
 /** Returns why the cluster lacks the declaration in the end, or null. It waits until a new index is built. */
-function* whyMissing(it: Declaration, target: ServingTarget): Talk<string | null> {
+function* whyMissing(
+  it: Declaration,
+  built: readonly string[],
+  target: ServingTarget,
+): Talk<string | null> {
   const found = yield* target.ask(bytesOfWords(['FT.INFO', it[1]!]));
   if (found.kind !== '-') return null;
   if (!target.takesAll) return `FT.INFO says ${target.printable(found.value!)}`;
@@ -60,7 +73,11 @@ function* whyMissing(it: Declaration, target: ServingTarget): Talk<string | null
   }
   const reply = yield* target.ask(bytesOfWords(it));
   if (reply.kind === '-') return target.printable(reply.value!);
-  const stalled = yield* awaitBuilds(isAlias(it) ? [] : [it[1]!], target.ask, target.wait);
+  const stalled = yield* awaitBuilds(
+    built.filter((name) => name === it[1]),
+    target.ask,
+    target.wait,
+  );
   if (stalled.length > 0) return 'it is built only in part, because the quota is full';
   target.say(`declared ${name}`);
   return null;

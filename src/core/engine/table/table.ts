@@ -22,7 +22,7 @@ import { discountOfTyped, quotaOfTyped } from '../collections/typed-value.ts';
 import { type Element, Sum } from '../digest.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { PageAddresses } from '../page-addresses.ts';
-import { Earliest } from './earliest.ts';
+import { Deadlines } from './deadlines.ts';
 import { ExpiryHeap } from './expiry.ts';
 import { type KeyHash, PageHash } from './key-hash.ts';
 import { LARGE_BYTES, LargeKeys } from './large-keys.ts';
@@ -98,8 +98,8 @@ export class Table {
   slot = 0;
   address = 0;
   readonly largeKeys = new LargeKeys();
-  readonly #earliest: Earliest;
-  readonly #earliestLease: Earliest;
+  readonly #deadlines: Deadlines;
+  readonly #leaseDeadlines: Deadlines;
   /** The record between `beginRenewal` and `endRenewal` was a lease. */
   #wasLease = false;
   readonly #hash: KeyHash;
@@ -128,8 +128,8 @@ export class Table {
       return new Shard(own, new ExpiryHeap(slab.blocks, order), new Sum());
     });
     this.leases = this.shards.map(() => new ExpiryHeap(slab.blocks, order));
-    this.#earliest = new Earliest(this.shards.map(({ expiry }) => expiry));
-    this.#earliestLease = new Earliest(this.leases);
+    this.#deadlines = new Deadlines(this.shards.map(({ expiry }) => expiry));
+    this.#leaseDeadlines = new Deadlines(this.leases);
     this.map = new TableMap(this.shards, slab.blocks);
   }
 
@@ -286,8 +286,7 @@ export class Table {
     shard.digest.add(this.elementOf(this.address));
     this.#countRecord(this.address, 1);
     if (this.#wasLease === this.#share.isLease) {
-      this.#heapOf(this.#wasLease).renew(this.address);
-      this.#noteHeap(this.#wasLease);
+      this.#deadlinesOf(this.#wasLease).renew(shardOf(this.hashHigh), this.address);
     } else {
       this.#removeDeadline(this.address, this.#wasLease);
       this.#addDeadline(this.address);
@@ -363,7 +362,9 @@ export class Table {
     this.address = to;
     this.pageAddresses?.forget(this.hashHigh);
     readRecord(this.slab.bytesAt(to), this.slab.offsetAt(to), this.#record);
-    if (this.#record.deadline !== NO_DEADLINE) this.#heapOf(isLease(this.#record)).moved(from, to);
+    if (this.#record.deadline !== NO_DEADLINE) {
+      this.#deadlinesOf(isLease(this.#record)).moved(shardOf(this.hashHigh), from, to);
+    }
     return true;
   }
 
@@ -388,9 +389,9 @@ export class Table {
   /** The earliest deadline; Infinity when there is none. */
   earliestDeadline(): number {
     if (this.expiringKeys === 0) return Number.POSITIVE_INFINITY;
-    const { deadline } = this.#earliest;
-    if (this.expiringLeases === 0) return deadline;
-    return Math.min(deadline, this.leaseClock.inLogTime(this.#earliestLease.deadline));
+    const { earliest } = this.#deadlines;
+    if (this.expiringLeases === 0) return earliest;
+    return Math.min(earliest, this.leaseClock.inLogTime(this.#leaseDeadlines.earliest));
   }
 
   /** The number of records whose deadline has passed at `time`, up to `most`. */
@@ -436,10 +437,10 @@ export class Table {
 
   /** The record that expires first, by (deadline, hash); 0 if none has a deadline. */
   firstToExpire(): number {
-    const first = this.expiringKeys > this.expiringLeases ? this.#earliest.first : 0;
+    const first = this.expiringKeys > this.expiringLeases ? this.#deadlines.first : 0;
     if (this.expiringLeases === 0) return first;
-    const lease = this.#earliestLease;
-    const gap = this.leaseClock.inLogTime(lease.deadline) - this.#earliest.deadline;
+    const lease = this.#leaseDeadlines;
+    const gap = this.leaseClock.inLogTime(lease.earliest) - this.#deadlines.earliest;
     return (gap || this.#compareRecords(lease.first, first)) < 0 ? lease.first : first;
   }
 
@@ -455,30 +456,21 @@ export class Table {
     if (this.#share.hasDeadline) this.#removeDeadline(address, this.#share.isLease);
   }
 
-  /** A heap of the shard that was located last. */
-  #heapOf(isForLeases: boolean): ExpiryHeap {
-    const shard = shardOf(this.hashHigh);
-    return isForLeases ? this.leases[shard]! : this.shards[shard]!.expiry;
-  }
-
-  /** Call it after a change of that heap. */
-  #noteHeap(isForLeases: boolean): void {
-    (isForLeases ? this.#earliestLease : this.#earliest).note(shardOf(this.hashHigh));
+  #deadlinesOf(isForLeases: boolean): Deadlines {
+    return isForLeases ? this.#leaseDeadlines : this.#deadlines;
   }
 
   #addDeadline(address: number): void {
     const isOfLease = this.#share.isLease;
-    this.#heapOf(isOfLease).add(address, this.hashHigh | 0);
+    this.#deadlinesOf(isOfLease).add(shardOf(this.hashHigh), address, this.hashHigh | 0);
     this.expiringKeys++;
     if (isOfLease) this.expiringLeases++;
-    this.#noteHeap(isOfLease);
   }
 
   #removeDeadline(address: number, isOfLease: boolean): void {
-    this.#heapOf(isOfLease).remove(address);
+    this.#deadlinesOf(isOfLease).remove(shardOf(this.hashHigh), address);
     this.expiringKeys--;
     if (isOfLease) this.expiringLeases--;
-    this.#noteHeap(isOfLease);
   }
 
   #countRecord(address: number, sign: number): void {

@@ -8,10 +8,13 @@ import { kv } from '../../cli/testing/file-commands.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import type { Settings } from '../../core/types.ts';
+import { until } from '../../runtime/testing/cluster.ts';
 import { Fence } from '../follow/fence.ts';
 import { follow } from '../follow/loop.ts';
 import { EtcdClient } from './client.ts';
 import { EtcdFeed } from './feed.ts';
+import { pagesOf } from './keys.ts';
+import { EtcdWriter } from './target.ts';
 import { parseEtcdUrl } from './url.ts';
 
 const TIMEOUT_MS = 30_000;
@@ -49,6 +52,33 @@ test.each([1, 3])(
     expect(await node.run('EXISTS cart during')).toBe(2);
   },
 );
+
+test('another value stops a cut-over from etcd, until a new importer has repaired it', async () => {
+  const { node, url } = await start({});
+  const client = new EtcdClient({ ...parseEtcdUrl(url)!, tls: null, timeoutMs: TIMEOUT_MS });
+  const to = parseEtcdUrl(`etcd://${node.hostPort}`)!.members;
+  const fence = await Fence.openFor('etcd', to, TIMEOUT_MS, ANONYMOUS);
+  onTestFinished(() => fence.close().then(() => client.close()));
+  const caughtUp = async () => {
+    const progress = new Transcript();
+    const following = follow(new EtcdFeed(client, fence, false, progress), fence, progress);
+    await Promise.race([following, progress.untilSaid(/caught up/)]);
+    await until(async () => (await fence.comparison())?.left === 0);
+    return { ended: following.catch(({ message }) => message) };
+  };
+  const first = await caughtUp();
+  const writer = new EtcdWriter(fence, (await fence.status(0)).attempt);
+  for await (const { keys } of pagesOf(client))
+    await writer.put({ ...keys[0]!, value: Buffer.from('off') });
+  await writer.drain();
+  const refused = await kv(node, `import ${url} --cut-over`);
+  expect([refused.exit, refused.said]).toEqual([1, expect.stringContaining('keys (1)')]);
+  const second = await caughtUp();
+  expect(await first.ended).toContain('taken over');
+  expect(await kv(node, `import ${url} --cut-over`)).toMatchObject({ exit: 0 });
+  await second.ended;
+  expect(await pairsIn(node)).toEqual(['/mode=on']);
+});
 
 test.each([1, 3])(
   'Redis comes after etcd, and a refusal names only its own keys, in %d groups',

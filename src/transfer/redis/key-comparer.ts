@@ -209,7 +209,9 @@ export class KeyComparer implements Comparer {
       if (master === undefined) return;
       const place = await this.#select(readers, master, Number(database));
       for (let at = 0; at < names.length; at += PAGE_KEYS) {
-        const keys = names.slice(at, at + PAGE_KEYS).map((name) => name.slice(prefix.length));
+        // A key that has changed during the wait comes again anyway.
+        const page = names.slice(at, at + PAGE_KEYS).filter((name) => !this.changed.isStale(name));
+        const keys = page.map((name) => name.slice(prefix.length));
         const differing = await this.#compare(place, keys);
         for (const key of keys) if (!differing.has(key)) open.delete(prefix + key);
         if (differing.size > 0) suspects.push([master, place.database, [...differing.keys()]]);

@@ -49,7 +49,7 @@ async function repair(redis: Address, cluster: Cluster): Promise<void> {
   await move.kill();
   await ask(redis, 'EVAL', UNREPLICATED, '0');
   await move.follow();
-  assert.equal(move.said.match(/in database 3 differed/g)?.length, 11, move.said);
+  assert.equal(move.repairs, 11, move.said);
   await trim(redis, 'jobs', 300);
   await move.cutOver();
   assert.match(move.said, /jobs differed from its copy/);

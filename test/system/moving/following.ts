@@ -106,7 +106,7 @@ async function underFaults(
   await move.cutOver();
   const keys = await demandEqual(source.masters, cluster.address(1));
   assert.equal(await ask(cluster.address(1), 'SET', 'ours', '1'), 'OK');
-  assert.equal(move.snapshots, 1, move.said);
+  assert.deepEqual([move.snapshots, move.repairs], [1, 0], move.said);
   const kills = `${plan.importerKills} kills of the importer and ${plan.leaderKills} of the leader`;
   return `${keys} keys are equal after ${writer.sent} random commands, ${kills}, and one snapshot`;
 }

@@ -81,6 +81,11 @@ export class Move implements Disposable {
     return this.said.match(/^copied /gm)?.length ?? 0;
   }
 
+  /** The number of keys that the importer has copied again. A repair would hide a wrong replay from a test. */
+  get repairs(): number {
+    return this.said.match(/ differed from its copy/g)?.length ?? 0;
+  }
+
   async kill(): Promise<void> {
     demand(this.importer.isRunning, `the importer has ended:\n${this.said}`);
     await this.importer.end('SIGKILL');

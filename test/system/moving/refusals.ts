@@ -94,6 +94,8 @@ async function whileFollowing(redis: Address, cluster: Cluster): Promise<void> {
   isWriting = false;
   await writing;
   demandEnd(early, EXIT.UNAVAILABLE, /no cut-over: Redis at \S+ still takes writes/);
+  // The next command takes the rest of its batch with it.
+  await move.step('--compare');
   // The command is short, but its result is too long. Its position must not be stored.
   await ask(redis, 'SETRANGE', 'grown', `${VALUE_BYTES_MAX}`, 'x');
   assert.equal(await move.ended(), EXIT.ERROR);

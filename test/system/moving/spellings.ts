@@ -1,5 +1,6 @@
 /** A server replicates options as its client has typed them, and the importer takes them in every order. */
 
+import assert from 'node:assert/strict';
 import type { Fixture } from '../harness/fixture.ts';
 import { connect, latestRedis, referenceValkey } from '../harness/redis-server.ts';
 import { demandEqual } from './contents.ts';
@@ -52,6 +53,7 @@ export async function spellings(fixture: Fixture): Promise<void> {
       const connection = connect(master);
       await connection.pipeline(COMMANDS).finally(() => connection.close());
       await move.cutOver();
+      assert.equal(move.repairs, 0, move.said);
       await demandEqual([master], cluster.address(1));
     });
   }

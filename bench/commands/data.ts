@@ -55,7 +55,9 @@ const copies =
         times(elements, (at) => (n * elements) / 2 + at),
       ),
     ),
+    ['MULTI'],
     ...times(keys, (n) => ['COPY', `original:${n % 2}`, keyName(n)]),
+    ['EXEC'],
   ];
 
 /** One command adds all elements. */

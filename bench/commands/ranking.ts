@@ -12,7 +12,7 @@ const RATIO_MAX = 4;
 /** Fewer rounds are too noisy for that limit. */
 const JUDGED_ROUNDS_MIN = 3;
 /** A short run may include V8's compiler or a snapshot. So a load above this ratio runs again, for longer. */
-const AGAIN = { ABOVE: 3.5, TIMES_AS_LONG: 4 } as const;
+const AGAIN = { ABOVE: RATIO_MAX, TIMES_AS_LONG: 3 } as const;
 const WORST = 10;
 
 export interface Plan extends Effort {
@@ -89,7 +89,7 @@ export async function rankCommands({ loads, nodes, valkey, ...effort }: Plan): P
   const failures: string[] = [];
   const add = (rows: Row[], row: Row): void => {
     rows.push(row);
-    say(`${row.name}: ${row.ratios.join(', ')}`);
+    say(`${row.name}: ${row.ratios.map((ratio, at) => `${row.cpuUs[at]} ÷ ${row.baseUs[at]} = ${ratio}`).join(', ')}`);
   };
   for (const load of loads) {
     const { items } = await stages.at(-1)!.control.call('COMMAND', 'INFO', load.name);

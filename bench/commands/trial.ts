@@ -2,24 +2,28 @@
  * Measures one load of one size on several servers.
  *
  * 1. In a *wave*, each connection sends one pipeline, and the next wave starts when all have their replies.
- * 2. The first server's warm-up decides how many waves a run has. So all servers do the same work.
- * 3. Writing the data is not measured. A load that removes data gets it again before it runs out.
+ * 2. A node warms up in slices, until V8 hardly compiles any more.
+ * 3. The first server's last slice decides how many waves a run has. So all servers do the same work.
+ * 4. Writing the data is not measured. A load that removes data gets it again before it runs out.
  */
 import type { RespConnection } from '../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import { addressOf, connect, type Server } from '../driver/contestant.ts';
-import { cpuMicrosOf } from '../driver/processes.ts';
+import { cpuMicrosOf, idleWorkersMicrosOf, mainThreadMicrosOf } from '../driver/processes.ts';
 import { inTurns } from '../driver/rounds.ts';
 import { Connection, type Pipeline, pipelineOf } from './client.ts';
 import { DATA, PIPELINE, type Size, times } from './data.ts';
 import type { Load } from './loads.ts';
 import { cycleOf, requestOf } from './requests.ts';
 
-/** The length of the warm-up and of a run on the first server, and the number of runs. */
+/** The CPU time of the first server's main thread in a slice, and the number of runs of that length. */
 export interface Effort {
   readonly ms: number;
   readonly rounds: number;
 }
+
+/** A node is warm when V8's workers take less than this share of a slice. They also collect garbage, so that may never be. */
+const WARM = { WORKERS_SHARE: 0.25, SLICES_MAX: 6 } as const;
 
 const lastWordOf = (reply: RespReply): string =>
   reply.items.length > 0
@@ -49,7 +53,7 @@ export class Stage implements Disposable {
     ]);
     const commands = [['FLUSHALL'], ...DATA[data](size)];
     const replies = await this.control.pipeline(commands);
-    const error = replies.find(({ kind }) => kind === '-');
+    const error = replies.flatMap((reply) => [reply, ...reply.items]).find(({ kind }) => kind === '-');
     if (error !== undefined) throw new Error(`writing the data failed: ${textOf(error)}`);
     this.lastReply = lastWordOf(replies.at(-1)!);
     this.holds = wanted;
@@ -126,10 +130,20 @@ export async function measureLoad(
 
   await stages[0]!.fill(load, size);
   for (let wave = 0; wave < waves.count; wave++) waves.at(wave, stages[0]!.lastReply);
-  const end = performance.now() + ms;
-  const { sent } = await run(sides[0]!, () => performance.now() < end);
-  // Valkey compiles nothing, so one wave warms it up.
-  for (const side of sides.slice(1))
-    await run(side, (n) => side.stage.server.kind === 'nodes' && n < sent);
+  /** Returns the number of waves in the last slice. */
+  async function warmUp(side: (typeof sides)[number]): Promise<number> {
+    const pid = side.stage.server.pids[0]!;
+    // Valkey compiles nothing, so one wave warms it up.
+    if (side.stage.server.kind !== 'nodes') return (await run(side, () => false)).sent;
+    for (let slice = 1; ; slice++) {
+      const [end, before] = [mainThreadMicrosOf(pid) + 1000 * ms, await idleWorkersMicrosOf(pid)];
+      const { sent } = await run(side, () => mainThreadMicrosOf(pid) < end);
+      const isCompiled = (await idleWorkersMicrosOf(pid)) - before < WARM.WORKERS_SHARE * 1000 * ms;
+      if (isCompiled || slice === WARM.SLICES_MAX) return sent;
+    }
+  }
+
+  const sent = await warmUp(sides[0]!);
+  for (const side of sides.slice(1)) await warmUp(side);
   return await inTurns(sides, { rounds }, async (side) => (await run(side, (n) => n < sent)).cpuUs);
 }

@@ -132,6 +132,19 @@ export function familyCpuMicrosOf(pid: number): number {
   }
 }
 
+/** The CPU time of a process's main thread alone, which is much cheaper to read. */
+export const mainThreadMicrosOf = (pid: number): number =>
+  Number.parseInt(procFile(pid, 'schedstat'), 10) / 1000;
+
+/** Waits until V8's compilers and collectors in a process of Node have no work. Returns their CPU time. */
+export async function idleWorkersMicrosOf(pid: number): Promise<number> {
+  const statOf = (thread: string) => procFile(pid, `task/${thread}/stat`);
+  const workers = readdirSync(`/proc/${pid}/task`).filter((it) => statOf(it).includes('V8Worker'));
+  while (workers.some((it) => statOf(it).includes(') R '))) await sleep(1);
+  const nanosOf = (it: string) => Number.parseInt(procFile(pid, `task/${it}/schedstat`), 10);
+  return workers.reduce((micros, it) => micros + nanosOf(it) / 1000, 0);
+}
+
 /**
  * A clock that advances by the CPU time of the whole machine. It subtracts idle, iowait and steal from
  * the time that has passed, because the kernel measures those, whereas it only samples the busy time.

@@ -5,7 +5,7 @@ import { median, ratioOf, sum } from '../driver/rounds.ts';
 import { rounded, tableOf } from '../driver/table.ts';
 import { GROWTH, LARGE, type Size, SMALL } from './data.ts';
 import type { Load } from './loads.ts';
-import { type Effort, measureLoad, Stage } from './trial.ts';
+import { type Effort, measureLoad, Stage, warmTurnsUp } from './trial.ts';
 
 /** No command may take more than so many times Valkey's CPU. */
 const RATIO_MAX = 4;
@@ -84,6 +84,7 @@ export async function rankCommands({ loads, nodes, valkey, ...effort }: Plan): P
   for (const contestant of [...nodes, valkey]) {
     stages.push(cleanup.use(new Stage(cleanup.use(await start(contestant)))));
   }
+  for (const stage of stages) await warmTurnsUp(stage);
   const ranked: Row[] = [];
   const growth: Row[] = [];
   const failures: string[] = [];

@@ -9,10 +9,10 @@
 import type { RespConnection } from '../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import { addressOf, connect, type Server } from '../driver/contestant.ts';
-import { cpuMicrosOf, idleWorkersMicrosOf, mainThreadMicrosOf } from '../driver/processes.ts';
+import { idleMicrosOf, mainThreadMicrosOf } from '../driver/processes.ts';
 import { inTurns } from '../driver/rounds.ts';
 import { Connection, type Pipeline, pipelineOf } from './client.ts';
-import { DATA, PIPELINE, type Size, times } from './data.ts';
+import { DATA, keyName, PIPELINE, type Size, times } from './data.ts';
 import type { Load } from './loads.ts';
 import { cycleOf, requestOf } from './requests.ts';
 
@@ -23,7 +23,7 @@ export interface Effort {
 }
 
 /** A node is warm when V8's workers take less than this share of a slice. They also collect garbage, so that may never be. */
-const WARM = { WORKERS_SHARE: 0.25, SLICES_MAX: 6 } as const;
+const WARM = { WORKERS_SHARE: 0.25, SLICES_MAX: 5, TURNS: 5000 } as const;
 
 const lastWordOf = (reply: RespReply): string =>
   reply.items.length > 0
@@ -61,6 +61,15 @@ export class Stage implements Disposable {
 
   [Symbol.dispose](): void {
     this.control.close();
+  }
+}
+
+/** V8 optimizes the steps of a turn only after thousands of turns, and a load has too few. */
+export async function warmTurnsUp({ server, control }: Stage): Promise<void> {
+  if (server.kind !== 'nodes') return;
+  for (let n = 0; n < WARM.TURNS; n++) {
+    const key = keyName(n % 100);
+    await control.pipeline([['HSET', key, `${n % 7}`, 'value'], ['HLEN', key], ['INCRBY', 'number', '1']]);
   }
 }
 
@@ -118,12 +127,12 @@ export async function measureLoad(
     do {
       await stage.fill(load, size);
       if (load.writes) stage.holds = null;
-      micros -= cpuMicrosOf(pid);
+      micros -= (await idleMicrosOf(pid)).all;
       do {
         const pipelines = waves.at(sent++ % waves.count, stage.lastReply);
         await Promise.all(pipelines.map((pipeline, n) => connections[n]!.send(pipeline)));
       } while (sent % wavesPerFill !== 0 && goesOn(sent));
-      micros += cpuMicrosOf(pid);
+      micros += (await idleMicrosOf(pid)).all;
     } while (goesOn(sent));
     return { sent, cpuUs: micros / (sent * waves.requests) };
   }
@@ -136,9 +145,9 @@ export async function measureLoad(
     // Valkey compiles nothing, so one wave warms it up.
     if (side.stage.server.kind !== 'nodes') return (await run(side, () => false)).sent;
     for (let slice = 1; ; slice++) {
-      const [end, before] = [mainThreadMicrosOf(pid) + 1000 * ms, await idleWorkersMicrosOf(pid)];
+      const [end, before] = [mainThreadMicrosOf(pid) + 1000 * ms, (await idleMicrosOf(pid)).workers];
       const { sent } = await run(side, () => mainThreadMicrosOf(pid) < end);
-      const isCompiled = (await idleWorkersMicrosOf(pid)) - before < WARM.WORKERS_SHARE * 1000 * ms;
+      const isCompiled = (await idleMicrosOf(pid)).workers - before < WARM.WORKERS_SHARE * 1000 * ms;
       if (isCompiled || slice === WARM.SLICES_MAX) return sent;
     }
   }

@@ -136,13 +136,19 @@ export function familyCpuMicrosOf(pid: number): number {
 export const mainThreadMicrosOf = (pid: number): number =>
   Number.parseInt(procFile(pid, 'schedstat'), 10) / 1000;
 
-/** Waits until V8's compilers and collectors in a process of Node have no work. Returns their CPU time. */
-export async function idleWorkersMicrosOf(pid: number): Promise<number> {
-  const statOf = (thread: string) => procFile(pid, `task/${thread}/stat`);
-  const workers = readdirSync(`/proc/${pid}/task`).filter((it) => statOf(it).includes('V8Worker'));
-  while (workers.some((it) => statOf(it).includes(') R '))) await sleep(1);
-  const nanosOf = (it: string) => Number.parseInt(procFile(pid, `task/${it}/schedstat`), 10);
-  return workers.reduce((micros, it) => micros + nanosOf(it) / 1000, 0);
+/** Returns the CPU time of a process's threads, and of V8's compilers and collectors among them, once none has work. */
+export async function idleMicrosOf(pid: number): Promise<{ all: number; workers: number }> {
+  const threads = readdirSync(`/proc/${pid}/task`);
+  const micros = { all: 0, workers: 0 };
+  for (const thread of threads) {
+    const statOf = () => procFile(pid, `task/${thread}/stat`);
+    let stat = statOf();
+    for (; stat.includes(') R '); stat = statOf()) await sleep(1);
+    const own = Number.parseInt(procFile(pid, `task/${thread}/schedstat`), 10) / 1000;
+    micros.all += own;
+    if (stat.includes('V8Worker')) micros.workers += own;
+  }
+  return micros;
 }
 
 /**

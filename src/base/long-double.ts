@@ -72,7 +72,7 @@ export function readFloat(
 function roundDecimal(digits: bigint, exponent: number, format: Format): LongDouble {
   // Far out of range, the power would be large for nothing.
   if (3 * exponent > format.magnitudeMax) return 'infinite';
-  if (bitLength(digits) + 3 * exponent < format.exponentMin - 1) return LONG_DOUBLE_ZERO;
+  if (bitLength(absolute(digits)) + 3 * exponent < format.exponentMin - 1) return LONG_DOUBLE_ZERO;
   const fives = 5n ** BigInt(Math.abs(exponent));
   return exponent < 0
     ? round(digits, fives, exponent, format)
@@ -123,4 +123,9 @@ function divide(numerator: bigint, denominator: bigint, shift: number): bigint {
 }
 
 const absolute = (value: bigint): bigint => (value < 0n ? -value : value);
-const bitLength = (value: bigint): number => value.toString(2).length;
+
+/** Of a natural number. 0 has one bit. Its text has four bits in each digit but the first. */
+function bitLength(value: bigint): number {
+  const text = value.toString(16);
+  return 4 * text.length + 28 - Math.clz32(Number.parseInt(text[0]!, 16) || 1);
+}

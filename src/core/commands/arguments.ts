@@ -1,7 +1,7 @@
 /** The words of one command. They are offsets into `source`, so reading them copies nothing. */
 
 import { concatBytes } from '../../base/bytes.ts';
-import { equalsIgnoringCase, parseClampedI64, parseI64 } from '../../base/text.ts';
+import { eightLetters, equalsIgnoringCase, parseClampedI64, parseI64 } from '../../base/text.ts';
 import type { Span } from './collection.ts';
 import { spanOf } from './collection.ts';
 
@@ -81,12 +81,14 @@ export class Arguments {
 
   /** The word with one character for each byte. */
   text(word: number): string {
-    return latin1(this.view(word));
+    return latin1In(this.source, this.at[word]!, this.bytes[word]!);
   }
 
   /** The word as an error reply repeats it: shortened, and ended by a zero byte as in C. */
   quoted(word: number, bytesMax = QUOTED_BYTES_MAX): string {
-    return latin1(this.view(word).subarray(0, bytesMax)).split('\0')[0]!;
+    const text = latin1In(this.source, this.at[word]!, Math.min(this.bytes[word]!, bytesMax));
+    const end = text.indexOf('\0');
+    return end < 0 ? text : text.slice(0, end);
   }
 
   /** Whether the word exists and is `upper`, in any case. */
@@ -143,6 +145,12 @@ export function latin1(bytes: Uint8Array): string {
     text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + LATIN1_PIECE));
   }
   return text;
+}
+
+/** The same for `length` bytes from `at`. A short word, such as a cursor or an option, needs no view. */
+function latin1In(source: Uint8Array, at: number, length: number): string {
+  if (length > 8 || at + 8 > source.length) return latin1(source.subarray(at, at + length));
+  return eightLetters(source, at).slice(0, length);
 }
 
 /** Undoes `latin1`. */

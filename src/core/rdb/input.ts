@@ -7,7 +7,7 @@
  * 4. Damaged input is refused, so run the job through `refusalIn`.
  */
 import { concatBytes, getU16, getU32, getU32BE, joinU64 } from '../../base/bytes.ts';
-import { asciiBytes } from '../../base/text.ts';
+import { formatInteger } from '../../base/text.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import type { Meter } from '../budget/meter.ts';
@@ -119,13 +119,16 @@ export class RdbInput {
 
   /** It may be TOO_LONG. */
   *string(): Job<Uint8Array> {
-    const first = yield* this.byte();
+    // Each further job would cost as much as a short string.
+    const first = this.#at < this.#bytes.length ? this.#bytes[this.#at++]! : yield* this.byte();
     this.meter.spend(4 * WORK.CELL);
     if (first === PREFIX.LZF) return yield* this.#compressed();
-    if (first >= PREFIX.I8) return asciiBytes(`${yield* this.#integer(first)}`);
+    if (first >= PREFIX.I8) return formatInteger(yield* this.#integer(first));
     const length = first < 0x40 ? first : yield* this.#longLength(first);
     if (length > this.stringBytesMax) return yield* this.#skip(length);
-    return yield* this.bytes(length);
+    if (this.#at + length > this.#bytes.length) yield* this.#need(length);
+    this.#at += length;
+    return this.#bytes.subarray(this.#at - length, this.#at);
   }
 
   *#longLength(first: number): Job<number> {

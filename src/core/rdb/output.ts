@@ -5,7 +5,7 @@
  */
 import { putU16, putU32, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
-import { parseI64 } from '../../base/text.ts';
+import { parseClampedI64 } from '../../base/text.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import type { Meter } from '../budget/meter.ts';
@@ -117,7 +117,7 @@ export class RdbOutput {
   }
 
   #putInteger(text: Uint8Array): boolean {
-    const value = Number(parseI64(text, 0, text.length) ?? Number.NaN);
+    const value = parseClampedI64(text, 0, text.length) ?? Number.NaN;
     if ((value | 0) !== value) return false;
     if ((value << 24) >> 24 === value) {
       this.byte(PREFIX.I8);
@@ -133,7 +133,8 @@ export class RdbOutput {
   }
 
   #putBits(): void {
-    for (const at of [4, 0]) putU32(this.#buffer, this.#reserve(4), BITS.getUint32(at));
+    putU32(this.#buffer, this.#reserve(4), BITS.getUint32(4));
+    putU32(this.#buffer, this.#reserve(4), BITS.getUint32(0));
   }
 
   #reserve(count: number): number {

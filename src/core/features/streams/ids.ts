@@ -1,6 +1,6 @@
 /** An entry's id is one number of 128 bits: milliseconds, then a sequence number. Cells have it big-endian. */
 import { getU32BE, getU64BE, putDigits, putInteger, putU32BE } from '../../../base/bytes.ts';
-import { type Arguments, latin1 } from '../../commands/arguments.ts';
+import type { Arguments } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
 
 import type { RespWriter } from '../../commands/writer.ts';
@@ -18,6 +18,8 @@ const SAFE_HIGH = 0x20_0000;
 /** What `strtoull` takes. */
 const UNSIGNED = /^[ \t-\r]*([+-]?)(\d+)$/;
 const PLAIN = /^(\d{1,19})-(\d{1,19})$/;
+/** A number holds any part with so many digits. */
+const EXACT_DIGITS = 15;
 const BILLION = 1_000_000_000;
 /** They hold nothing between calls. */
 const BITS = new DataView(new ArrayBuffer(ID_BYTES));
@@ -95,9 +97,7 @@ export function parseId(text: string, sequence: bigint): Id | null {
 /** The word from byte `skipped` on, as a C string. It is empty if it is too long for an id. */
 export function idText(args: Arguments, word: number, skipped = 0): string {
   if (args.bytes[word]! - skipped > TEXT_BYTES_MAX) return '';
-  const text = latin1(args.view(word).subarray(skipped));
-  const end = text.indexOf('\0');
-  return end < 0 ? text : text.slice(0, end);
+  return args.quoted(word, TEXT_BYTES_MAX + skipped).slice(skipped);
 }
 
 /** Options that hold ids are read in one slice, so they may not repeat without end. */
@@ -105,10 +105,32 @@ export const OPTION_WORDS_MAX = 1024;
 /** The work of `readId`. */
 export const ID_WORK = 1024;
 
-export const readId = (args: Arguments, word: number): Id | null => parseId(idText(args, word), 0n);
+/** Reads an id without a string, if it has only one or two short runs of digits. Otherwise it returns null. */
+function readPlainId({ source, at, bytes }: Arguments, word: number, sequence: bigint): Id | null {
+  let ms = -1;
+  let part = 0;
+  let digits = 0;
+  for (let next = at[word]!, end = next + bytes[word]!; next < end; next++) {
+    const digit = source[next]! - 0x30;
+    if (digit >= 0 && digit <= 9 && ++digits <= EXACT_DIGITS) part = 10 * part + digit;
+    else if (source[next] !== 0x2d || ms >= 0 || digits === 0) return null;
+    else {
+      ms = part;
+      part = 0;
+      digits = 0;
+    }
+  }
+  if (digits === 0) return null;
+  return ms < 0 ? (BigInt(part) << 64n) | sequence : (BigInt(ms) << 64n) | BigInt(part);
+}
+
+export const readId = (args: Arguments, word: number): Id | null =>
+  readPlainId(args, word, 0n) ?? parseId(idText(args, word), 0n);
 
 /** Like `readId`, but it also takes `-` and `+`. */
 export function readAnyId(args: Arguments, word: number, sequence: bigint): Id | null {
+  const plain = readPlainId(args, word, sequence);
+  if (plain !== null) return plain;
   const text = idText(args, word);
   return text === '-' ? 0n : text === '+' ? ID_MAX : parseId(text, sequence);
 }

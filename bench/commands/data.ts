@@ -8,11 +8,9 @@ export interface Size {
   readonly elements: number;
   /** How often a request repeats a part that is no key, such as a field with its value. */
   readonly repeats: number;
-  /** Each connection sends `PIPELINE` requests at a time. */
   readonly connections: number;
 }
 
-export const PIPELINE = 16;
 export const SMALL: Size = { name: 'small', keys: 1024, elements: 10, repeats: 1, connections: 16 };
 export const LARGE: Size = { name: 'large', keys: 32, elements: 1000, repeats: 20, connections: 4 };
 /** These differ only in the stored data, so their ratio shows how a cost grows with it. */

@@ -20,6 +20,8 @@ export interface Load {
   /** How many requests a key can take before the data must be written again. */
   readonly visitsMax: number;
   readonly writes: boolean;
+  /** The requests that a connection sends at a time. */
+  readonly pipeline: number;
 }
 
 /** The second column says why. Commands for admins, and those that only nodes and tools send, are left out too. */
@@ -33,9 +35,12 @@ const LEFT_OUT: readonly (readonly [RegExp, string])[] = [
   [/^object\|(freq|idletime)$/, 'It needs a policy of eviction.'],
 ];
 
+const PIPELINE = 16;
 /** A pop takes one element, and a small collection has five that all keys share. */
 const VISITS_OF_POPS = 4;
 const ONCE = { visitsMax: 1 };
+/** Valkey logs nothing for a request that changes nothing, so such a load must not repeat its requests. */
+const CHANGES_ONCE = { visitsMax: VISITS_OF_POPS };
 const AREA = '20 KM ASC COUNT 10';
 
 type Special = readonly [names: string, rest: string | null, more?: Partial<Load>];
@@ -55,11 +60,11 @@ const SPECIAL: readonly Special[] = [
   ['incr decr incrby decrby increx', null, { data: 'number' }],
   ['incrbyfloat', 'key 0.1', { data: 'number' }],
   ['lcs', 'key other-key', { data: 'short string' }],
-  ['setbit', 'key offset bit'],
+  ['setbit', 'key offset 1', CHANGES_ONCE],
   ['bitpos', 'key 1'],
   ['bitfield', 'key INCRBY u8 offset 1'],
   ['bitfield_ro', 'key GET u8 offset'],
-  ['pfadd', 'key (new-element)'],
+  ['pfadd', 'key (new-element)', CHANGES_ONCE],
   ['pfcount', 'key'],
   ['pfmerge', 'destkey (key)'],
   ['del unlink rename renamenx copy persist', null, ONCE],
@@ -68,22 +73,24 @@ const SPECIAL: readonly Special[] = [
   ['keys', 'key:00001*'],
   ['restore restore-asking', 'destination 0 last-reply REPLACE', { data: 'dump' }],
   ['sort sort_ro', null, { data: 'numbers' }],
-  ['hsetnx', 'key new-element value'],
+  ['hsetnx', 'key new-element value', CHANGES_ONCE],
   ['hincrbyfloat', 'key field 0.1'],
   ['hpersist httl hpttl hexpiretime hpexpiretime', null, { data: 'expiring fields' }],
   ['hgetex', 'key EX seconds FIELDS numfields (field)'],
   ['hsetex', 'key EX seconds FIELDS numfields (field value)'],
   ['ltrim', 'key 1 -2'],
-  ['linsert', 'key BEFORE element new-element', { visitsMax: VISITS_OF_POPS }],
+  ['linsert', 'key BEFORE element new-element', CHANGES_ONCE],
   ['lrem', 'key 1 element'],
-  ['sadd', 'key (new-element)'],
+  ['sadd bf.madd', 'key (new-element)', CHANGES_ONCE],
+  ['bf.add', 'key new-element', CHANGES_ONCE],
+  ['zadd', null, CHANGES_ONCE],
   ['zrange', 'key start stop WITHSCORES'],
   ['zrangebylex zlexcount', 'key - +', { data: 'equal scores' }],
   ['zrevrangebylex', 'key + -', { data: 'equal scores' }],
   ['zremrangebylex', 'key - middle-name', { data: 'equal scores', ...ONCE }],
   ['zremrangebyrank', 'key 0 middle-rank', ONCE],
   ['zremrangebyscore', 'key -inf middle-score', ONCE],
-  ['geoadd', 'key (longitude latitude member)'],
+  ['geoadd', null, CHANGES_ONCE],
   ['geopos geohash', 'key (member)'],
   ['geodist', 'key member other-element'],
   ['geosearch', `key FROMMEMBER member BYRADIUS ${AREA}`],
@@ -103,7 +110,7 @@ const SPECIAL: readonly Special[] = [
   ['xclaim', 'key group OTHER 0 (id)', { data: 'pending' }],
   ['xautoclaim', 'key group OTHER 0 0 COUNT count', { data: 'pending' }],
   ['xcfgset', 'key IDMP-MAXSIZE 100'],
-  ['xidmprecord', 'key PRODUCER element id', { visitsMax: VISITS_OF_POPS }],
+  ['xidmprecord', 'key PRODUCER element id', CHANGES_ONCE],
   ['json.set', 'key $ document'],
   ['json.mset', 'key $.customer.visits 2 other-key $.customer.visits 3'],
   ['json.merge', 'key $.customer {"visits":2}'],
@@ -111,10 +118,10 @@ const SPECIAL: readonly Special[] = [
   ['json.del json.forget json.clear', 'key $.customer', ONCE],
   ['json.numincrby json.nummultby json.numpowby', 'key $.customer.visits 1'],
   ['json.toggle', 'key $.customer.isKnown'],
-  ['json.strappend', 'key $.customer.name "a"', { visitsMax: VISITS_OF_POPS }],
+  ['json.strappend', 'key $.customer.name "a"', CHANGES_ONCE],
   ['json.strlen', 'key $.customer.name'],
-  ['json.arrappend', 'key $.numbers 1', { visitsMax: VISITS_OF_POPS }],
-  ['json.arrinsert', 'key $.numbers 0 1', { visitsMax: VISITS_OF_POPS }],
+  ['json.arrappend', 'key $.numbers 1', CHANGES_ONCE],
+  ['json.arrinsert', 'key $.numbers 0 1', CHANGES_ONCE],
   ['json.arrindex', 'key $.numbers middle-rank'],
   ['json.arrlen json.arrpop', 'key $.numbers'],
   ['json.arrtrim', 'key $.numbers 1 -2'],
@@ -163,6 +170,8 @@ function loadOf({ name, syntax, group, flags }: Command<unknown>): Load {
     data: ofGroup in DATA ? (ofGroup as DataName) : 'none',
     visitsMax: (flags & COMMAND.FREES) === 0 ? Number.POSITIVE_INFINITY : VISITS_OF_POPS,
     writes: (flags & COMMAND.WRITES) !== 0,
+    // A program waits for the reply of a blocking command, and for a subscription.
+    pipeline: (flags & COMMAND.BLOCKS) !== 0 && !name.startsWith('xread') || name.endsWith('subscribe') ? 1 : PIPELINE,
     ...more,
   };
 }

@@ -48,7 +48,6 @@ const WORDS: Readonly<Record<string, string | ((draw: Draw) => string | number)>
   text: ({ size }) => textOf(10 * size.elements),
   document: ({ size }) => documentWith(size.elements),
   'offset index': ({ element }) => element,
-  bit: ({ fresh }) => (fresh >> 10) & 1,
   score: ({ fresh }) => scoreOf(fresh % 1009),
   longitude: ({ fresh }) => placeOf(fresh)[0]!,
   latitude: ({ fresh }) => placeOf(fresh)[1]!,

@@ -12,7 +12,7 @@ import { addressOf, connect, type Server } from '../driver/contestant.ts';
 import { idleMicrosOf, mainThreadMicrosOf } from '../driver/processes.ts';
 import { inTurns } from '../driver/rounds.ts';
 import { Connection, type Pipeline, pipelineOf } from './client.ts';
-import { DATA, keyName, PIPELINE, type Size, times } from './data.ts';
+import { DATA, keyName, type Size, times } from './data.ts';
 import type { Load } from './loads.ts';
 import { cycleOf, requestOf } from './requests.ts';
 
@@ -83,7 +83,7 @@ class Waves {
   readonly #size: Size;
 
   constructor(load: Load, size: Size) {
-    this.requests = Math.min(PIPELINE * size.connections, cycleOf(load, size));
+    this.requests = Math.min(load.pipeline * size.connections, cycleOf(load, size));
     this.count = cycleOf(load, size) / this.requests;
     this.#load = load;
     this.#size = size;
@@ -91,12 +91,13 @@ class Waves {
 
   at(wave: number, lastReply: string): Pipeline[] {
     const name = `${wave} ${/token|last-reply/.test(this.#load.template) ? lastReply : ''}`;
+    const { pipeline } = this.#load;
     const requestsFrom = (first: number) =>
-      times(PIPELINE, (n) => requestOf(this.#load, this.#size, first + n, lastReply)).flat();
+      times(pipeline, (n) => requestOf(this.#load, this.#size, first + n, lastReply)).flat();
     const pipelines =
       this.#encoded.get(name) ??
-      times(this.requests / PIPELINE, (n) =>
-        pipelineOf(requestsFrom(wave * this.requests + n * PIPELINE)),
+      times(this.requests / pipeline, (n) =>
+        pipelineOf(requestsFrom(wave * this.requests + n * pipeline)),
       );
     this.#encoded.set(name, pipelines);
     return pipelines;

@@ -15,12 +15,12 @@
 
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { accelerateBits } from '../base/bit-kernels.ts';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import { NOBODY, type NodeId } from '../base/units.ts';
 import type { Login } from '../client/access.ts';
 import type { DiskOperation } from '../core/disk.ts';
+import { accelerateBits } from '../core/features/strings/kernels.ts';
 import { luaEngine } from '../lua/index.ts';
 import { Roster } from '../node/cluster/roster.ts';
 import { failNode } from '../node/common.ts';

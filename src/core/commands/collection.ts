@@ -84,6 +84,8 @@ export interface Cells {
    * counts the work of as many calls of `next`. Afterwards only `next` or a new search may follow.
    */
   writeFollowing(out: RespWriter, parts: CellParts, most: number): number;
+  /** Only in ORDER.POSITION: the same for the next cells with another value, which it only passes. */
+  skipOthers(value: Span, most: number): number;
   /** Call it before a series of `findKeyOf`, between which the sequence neither moves nor changes. */
   beginFinding(): void;
   /** Only in ORDER.HASH: the same as `find(other.key)`, with the same work. It is faster while `other` moves forward. */

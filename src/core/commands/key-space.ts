@@ -39,7 +39,7 @@ export interface KeySpace extends RequestMeter {
   fresh(type: CollectionType): Collection;
   /** Replaces a key of any type, and its expiry, by a fresh collection. An empty one deletes it. */
   assign(args: Arguments, word: number, fresh: Collection): void;
-  /** Right after `isDue` was false: so much work, or as many bytes of the reply, cannot make it true. */
+  /** Counted from the last `isDue`, so much work, or as many bytes of the reply, cannot make that true. */
   readonly slack: number;
   /** Whether 1/`share` of the request's limits on replies and on work is still unused. */
   hasRoom(share: number): boolean;

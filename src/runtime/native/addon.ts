@@ -3,8 +3,8 @@
  * trusts them, and aborts the process on a wrong type.
  */
 
-import type { BitKernels } from '../../base/bit-kernels.ts';
 import type { FoundKeys, KeyLookup, LookupTable } from '../../base/key-lookup.ts';
+import type { BitKernels } from '../../core/features/strings/kernels.ts';
 import type { NetBinding } from './net-binding.ts';
 import type { NativeTlsSettings } from './tls.ts';
 

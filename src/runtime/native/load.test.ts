@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type BitKernels, PLAIN_KERNELS } from '../../base/bit-kernels.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { Wyhash } from '../../base/hash.ts';
+import { type BitKernels, PLAIN_KERNELS } from '../../core/features/strings/kernels.ts';
 import { loadAddon, loadAddonFrom } from './load.ts';
 
 const { addon, reason } = loadAddon();

@@ -81,8 +81,8 @@ export const KEYS: CellParts = { parts: PART.KEY, skippedBytes: 0 };
 export const VALUES: CellParts = { parts: PART.VALUE, skippedBytes: 0 };
 export const KEYS_AND_VALUES: CellParts = { parts: PART.KEY | PART.VALUE, skippedBytes: 0 };
 
-/** Writing a leaf or a small sequence counts less work than this, with the bytes of its reply. */
-const LEAF_WORK_MAX = 128 * 1024;
+/** Going through a leaf or a small sequence counts less work than this, with the bytes of its reply. */
+export const LEAF_WORK_MAX = 128 * 1024;
 
 /**
  * Writes these parts of each cell as bulk strings. It takes a leaf at a time unless the job could be due

@@ -9,30 +9,37 @@
 import { getU16, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { CELL_OVERHEAD_BYTES, type Filler, ORDER, type Span } from '../../commands/collection.ts';
-import type { Cursor } from './cursor.ts';
 import {
   BODY_BYTES,
   CELL_HEAD_BYTES,
   LEAF_CELLS_MAX,
+  type LeafPlace,
   PAGE,
   PAGED_KEY_BYTES_MAX,
   PAGED_PARTS_BYTES_MAX,
   setFill,
 } from './page.ts';
-import { addToPath } from './reshape.ts';
+
+/** The ordinary ways to change the sequence. */
+interface Ordinary {
+  /** Adds a cell at the end. Returns whether the sequence is a tree, whose cursor is then at its end. */
+  append(key: Span, value: Span, hash: number): boolean;
+  /** Counts cells that were written into the last leaf, and their flat bytes. */
+  count(cells: number, quota: number): void;
+}
 
 export class PageFiller implements Filler {
   /** The cells that the last leaf's head does not count yet. They end at the cursor. */
   #added = 0;
   /** How many cells the last leaf can still take. */
   #cellsLeft = 0;
-  readonly #tree: Cursor;
-  readonly #append: (key: Span, value: Span) => void;
+  readonly #tree: LeafPlace;
+  readonly #ordinary: Ordinary;
 
-  /** All pages of `tree` must be new in this request. `append` is the ordinary way. */
-  constructor(tree: Cursor, append: (key: Span, value: Span) => void) {
+  /** All pages of `tree` must be new in this request. */
+  constructor(tree: LeafPlace, ordinary: Ordinary) {
     this.#tree = tree;
-    this.#append = append;
+    this.#ordinary = ordinary;
   }
 
   add(key: Span, value: Span, hash: number): void {
@@ -62,8 +69,7 @@ export class PageFiller implements Filler {
       const { leaf, start, at } = tree;
       setFill(leaf, start - PAGE.BODY, LEAF_CELLS_MAX - this.#cellsLeft, at - start);
       const quota = at - tree.end + added * (CELL_OVERHEAD_BYTES - tree.headBytes);
-      addToPath(tree, tree.depth, added, quota);
-      tree.space.visit(added);
+      this.#ordinary.count(added, quota);
     }
     this.#added = 0;
     this.#cellsLeft = 0;
@@ -72,10 +78,7 @@ export class PageFiller implements Filler {
   #addOrdinarily(key: Span, value: Span, hash: number): void {
     const tree = this.#tree;
     this.end();
-    tree.soughtHash = hash;
-    this.#append(key, value);
-    if (tree.isSmall) return;
-    tree.moveTo(tree.count);
+    if (!this.#ordinary.append(key, value, hash)) return;
     this.#cellsLeft = LEAF_CELLS_MAX - getU16(tree.leaf, tree.start - PAGE.BODY + PAGE.CELLS);
   }
 }

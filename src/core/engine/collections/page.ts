@@ -75,6 +75,18 @@ export const CHILD = { ID: 0, COUNT: 4, BYTES: 8, SEPARATOR: 14 } as const;
 /** In ORDER.BYTES a separator is this much of a key, padded with zeros. */
 export const PREFIX_BYTES = 24;
 
+/** A place in a leaf, as cursor.ts describes it. */
+export interface LeafPlace {
+  readonly order: number;
+  readonly headBytes: number;
+  readonly leaf: Uint8Array;
+  readonly leafWords: DataView;
+  readonly start: number;
+  readonly end: number;
+  at: number;
+  index: number;
+}
+
 const TWO_32 = 0x1_0000_0000;
 
 export function childBytesOf(order: number): number {

@@ -20,12 +20,14 @@ import {
 import type { RespWriter } from '../../commands/writer.ts';
 import { Cursor, type Workspace } from './cursor.ts';
 import { dropTree, linkRoot } from './garbage.ts';
-import { writeFollowing } from './leaf-replies.ts';
+import { skipOthers, writeFollowing } from './leaf-loops.ts';
 import { CELL_HEAD_BYTES, PAGE, VALUE_IS_BLOB } from './page.ts';
 import { PageFiller } from './page-filler.ts';
-import { cutFromLeaf, cutRange, insertIntoLeaf, rebalance } from './reshape.ts';
+import { addToPath, cutFromLeaf, cutRange, insertIntoLeaf, rebalance } from './reshape.ts';
 
 const ROOM_BYTES_MIN = 128;
+/** Fewer cells do not pay for a view of a small sequence. */
+const VIEWED_CELLS_MIN = 4;
 
 export interface Limits {
   readonly cells: number;
@@ -67,8 +69,24 @@ export class Sequence extends Cursor implements Cells {
     this.bytes = bytes;
   }
 
+  /** A view of `leaf`. That of a small sequence is new. */
+  get leafWords(): DataView {
+    const { leaf } = this;
+    if (this.isSmall) return new DataView(leaf.buffer, leaf.byteOffset, leaf.length);
+    return this.space.pages.slab.blocks.viewAt(this.addresses[this.depth]!);
+  }
+
   writeFollowing(out: RespWriter, parts: CellParts, most: number): number {
-    return writeFollowing(this, out, parts, most);
+    if (this.isSmall && most < VIEWED_CELLS_MIN) return 0;
+    const count = writeFollowing(this, out, parts, most);
+    this.space.visit(count);
+    return count;
+  }
+
+  skipOthers(value: Span, most: number): number {
+    const count = skipOthers(this, value, most);
+    this.space.visit(count);
+    return count;
   }
 
   put(key: Span, value: Span): boolean {
@@ -97,7 +115,7 @@ export class Sequence extends Cursor implements Cells {
   }
 
   filler(): Filler {
-    return new PageFiller(this, (key, value) => this.append(key, value));
+    return this.#fillerWith((key, value) => this.append(key, value));
   }
 
   setValue(value: Span): void {
@@ -151,7 +169,7 @@ export class Sequence extends Cursor implements Cells {
       this.moveTo(this.count);
       this.#insertHere(key, value);
     };
-    const filler = fillsPages ? new PageFiller(this, append) : null;
+    const filler = fillsPages ? this.#fillerWith(append) : null;
     const hasHashes = !source.isSmall && this.order === ORDER.HASH;
     for (let has = source.seek(0); has; has = source.next()) {
       this.soughtHash = hasHashes ? source.hash | 0 : 0;
@@ -160,6 +178,21 @@ export class Sequence extends Cursor implements Cells {
       if (isDue()) yield;
     }
     filler?.end();
+  }
+
+  #fillerWith(append: (key: Span, value: Span) => void): Filler {
+    return new PageFiller(this, {
+      append: (key, value, hash) => {
+        this.soughtHash = hash;
+        append(key, value);
+        if (!this.isSmall) this.moveTo(this.count);
+        return !this.isSmall;
+      },
+      count: (cells, quota) => {
+        addToPath(this, this.depth, cells, quota);
+        this.space.visit(cells);
+      },
+    });
   }
 
   /** Whether it is still small with this many more cells and bytes. */

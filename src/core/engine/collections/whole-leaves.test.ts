@@ -61,6 +61,9 @@ describe('replies', () => {
     'SMEMBERS a',
     'ZRANGE z-b 5 -5',
     'SORT_RO b ALPHA',
+    `LPOS list-b ${memberOf(1400)} COUNT 0`,
+    `LPOS list-b ${memberOf(1400)} MAXLEN 1000`,
+    'LREM list-a 0 none',
   ])('%s has the same reply and work in slices that are too short for a leaf', (line) =>
     expect(inSlices(replica, line, 2000)).toEqual(inSlices(replica, line, 1e9)),
   );

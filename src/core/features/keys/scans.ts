@@ -27,6 +27,7 @@ import {
   COMMAND,
   NO_KEY,
   READS,
+  SHALLOW,
   SPANS_KEYS,
   type Translate,
   type Translation,
@@ -160,8 +161,8 @@ export const LISTING_COMMANDS = translated('generic', SINCE.transactions, [
   ['KEYS pattern', 2, READS | SPANS_KEYS | COMMAND.PAGED, NO_KEY, keys,
     'Returns all keys that match a pattern',
     { split: 'to-all', merge: 'join', scope: 'pattern', keyPrefixes: (args) => [fixedStart(args.view(1))] }],
-  ['RANDOMKEY', 1, READS | SPANS_KEYS, NO_KEY, randomkey,
+  ['RANDOMKEY', 1, READS | SPANS_KEYS | SHALLOW, NO_KEY, randomkey,
     'Returns a random key', { split: 'to-all', merge: 'random-key' }],
-  ['DBSIZE', 1, READS | SPANS_KEYS, NO_KEY, dbsize,
+  ['DBSIZE', 1, READS | SPANS_KEYS | SHALLOW, NO_KEY, dbsize,
     'Counts the keys of the selected database', { split: 'to-all', merge: 'sum', scope: 'count' }],
 ]);

@@ -6,6 +6,7 @@ import type { Arguments } from '../../commands/arguments.ts';
 import {
   COUNTED_CELLS,
   countOption,
+  LEAF_WORK_MAX,
   multiPop,
   NOT_POSITIVE,
   ONE_CELL,
@@ -166,12 +167,20 @@ const withRange =
     return out.raw('+OK\r\n');
   };
 
+/** Most elements differ in their first bytes, and only longer ones cost more than their visit. */
+const VISITED_BYTES_MAX = 256;
+
 function isAt({ value }: Cells, { source, at, bytes }: Span, keys: KeySpace): boolean {
   if (value.bytes !== bytes) return false;
-  // Most elements differ in their first bytes, and only long ones cost more than their visit.
-  if (bytes > 256) keys.charge(bytes >>> 2);
+  if (bytes > VISITED_BYTES_MAX) keys.charge(bytes >>> 2);
   return equalRanges(value.source, value.at, source, at, bytes);
 }
+
+/** Passes following elements that differ, unless the job could be due among them. Returns their number. */
+const skipOthers = (cells: Cells, element: Span, keys: KeySpace, most = cells.count): number =>
+  element.bytes <= VISITED_BYTES_MAX && keys.slack > LEAF_WORK_MAX
+    ? cells.skipOthers(element, most)
+    : 0;
 
 function* linsert(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const place = args.oneOf(2, ['BEFORE', 'AFTER']);
@@ -185,6 +194,7 @@ function* linsert(args: Arguments, keys: KeySpace, out: RespWriter): Job {
       return out.integer(cells.count);
     }
     if (keys.isDue) yield;
+    rank += skipOthers(cells, pivot, keys);
   }
   out.integer(cells.count === 0 ? 0 : -1);
 }
@@ -204,7 +214,7 @@ function* lrem(args: Arguments, keys: KeySpace, out: RespWriter): Job {
       if (++removed === Math.abs(wanted)) break;
       has = cells.seek(isDown ? --rank : rank);
     } else {
-      rank += isDown ? -1 : 1;
+      rank += isDown ? -1 : 1 + skipOthers(cells, element, keys);
       has = isDown ? cells.previous() : cells.next();
     }
     if (keys.isDue) yield;
@@ -247,7 +257,7 @@ function* lpos(args: Arguments, keys: KeySpace, out: RespWriter): Job {
     if (isAt(cells, element, keys) && skipped-- <= 0) {
       out.integer(isDown ? cells.count - 1 - n : n);
       found++;
-    }
+    } else if (!isDown) n += skipOthers(cells, element, keys, visits - 1 - n);
     if (isDown) cells.previous();
     else cells.next();
     if (keys.isDue) yield;

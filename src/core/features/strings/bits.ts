@@ -1,5 +1,5 @@
 /** Counts, finds and combines the bits of values. Bit 0 is the most significant bit of the first byte. */
-import { kernelsFor } from '../../../base/bit-kernels.ts';
+import { kernelsFor } from './kernels.ts';
 
 export type BitOperation = 'AND' | 'OR' | 'XOR';
 

@@ -5,7 +5,6 @@
  * own in estimates.ts.
  */
 
-import { kernelsFor } from '../../../base/bit-kernels.ts';
 import { Murmur } from '../../../base/hashing/murmur.ts';
 import { I64_MAX, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
@@ -28,6 +27,7 @@ import {
 } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { recallEstimate, rememberEstimate } from './estimates.ts';
+import { kernelsFor } from './kernels.ts';
 import {
   denseRank,
   estimate,

@@ -6,11 +6,12 @@
  * runs of equal registers, and becomes dense when it grows. The same additions give the same bytes
  * as in Redis, so a value can move between the two at any time.
  */
-import { kernelsFor } from '../../../base/bit-kernels.ts';
+
 import { getU32 } from '../../../base/bytes.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { squareRoot } from '../../../base/trigonometry.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
+import { kernelsFor } from './kernels.ts';
 
 export const INDEX_BITS = 14;
 export const REGISTERS = 1 << INDEX_BITS;

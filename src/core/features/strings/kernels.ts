@@ -2,7 +2,7 @@
  * The loops over bitmaps and over the registers of a HyperLogLog. The native helper has the same with
  * vector instructions (native/base/bits.h). Both give the same results, so replicas may differ in which they use.
  */
-import { LOOP_BLOCK_BYTES } from './copy.ts';
+import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 
 /**
  * A register takes one byte, and has a rank below 64. Packed, it takes six bits, from the lowest bit of the

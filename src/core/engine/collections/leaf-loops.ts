@@ -1,28 +1,45 @@
-/** Writes the cells of a leaf as bulk strings, without moving a cursor to each. */
-import { type CellParts, PART } from '../../commands/collection.ts';
+/** Goes through the cells of a leaf without moving a cursor to each. Both loops stop before a cell with a blob. */
+import { getU16 } from '../../../base/bytes.ts';
+import { equalRanges } from '../../../base/copy.ts';
+import { type CellParts, PART, type Span } from '../../commands/collection.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import type { Cursor } from './cursor.ts';
-import { KEY_LENGTH } from './page.ts';
+import { KEY_LENGTH, type LeafPlace } from './page.ts';
 
 /** The head and the end of a bulk string whose length has five digits, and the bytes that a last word may add. */
 const FRAMING_BYTES_MAX = 13;
 /** A shorter string has two digits at most. A longer one is copied faster as a whole. */
 const SHORT_BYTES_BELOW = 100;
-/** Fewer cells do not pay for a view of a small sequence. */
-const SMALL_CELLS_MIN = 4;
 
-/** `Cells.writeFollowing`. It stops before a cell with a blob. */
+/** `Cells.skipOthers`, without counting its work. */
+export function skipOthers(
+  cursor: LeafPlace,
+  { source, at: from, bytes }: Span,
+  most: number,
+): number {
+  const { leaf, end, headBytes } = cursor;
+  const lastByte = source[from + bytes - 1];
+  let at = cursor.at + getU16(leaf, cursor.at);
+  let count = 0;
+  for (; at < end && count < most && getU16(leaf, at + 2) === 0; count++) {
+    const next = at + getU16(leaf, at);
+    const mayBeEqual =
+      next - at === headBytes + bytes && (bytes === 0 || leaf[next - 1] === lastByte);
+    if (mayBeEqual && equalRanges(leaf, at + headBytes, source, from, bytes)) break;
+    cursor.at = at;
+    at = next;
+  }
+  cursor.index += count;
+  return count;
+}
+
+/** `Cells.writeFollowing`, without counting its work. */
 export function writeFollowing(
-  cursor: Cursor,
+  cursor: LeafPlace,
   out: RespWriter,
   { parts, skippedBytes }: CellParts,
   most: number,
 ): number {
-  const { leaf, end, headBytes, space } = cursor;
-  if (cursor.isSmall && most < SMALL_CELLS_MIN) return 0;
-  const source = cursor.isSmall
-    ? new DataView(leaf.buffer, leaf.byteOffset, leaf.length)
-    : space.pages.slab.blocks.viewAt(cursor.addresses[cursor.depth]!);
+  const { leaf, end, headBytes, leafWords: source } = cursor;
   const { arena } = out;
   let last = cursor.at;
   let at = last + source.getUint16(last, true);
@@ -52,7 +69,6 @@ export function writeFollowing(
   arena.used = to;
   cursor.at = last;
   cursor.index += count;
-  space.visit(count);
   return count;
 }
 

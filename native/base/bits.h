@@ -1,5 +1,5 @@
 // Loops over bitmaps and the registers of a HyperLogLog, with vector instructions. Each gives exactly
-// the result of its twin in src/core/features/strings/kernels.ts, on every CPU.
+// the result of its twin in src/base/bit-kernels.ts, on every CPU.
 #pragma once
 
 #include <cstddef>

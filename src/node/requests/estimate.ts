@@ -39,17 +39,25 @@ const LINE_WORK = 4 * WORK.KEY;
 /** What a request costs more than GET and PUT, which have a fast path. */
 export const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
-/** A connection may have so many short SCANs open. Their keys may be long, so it is not more. */
-const OPEN_SCANS_MAX = 8;
+/** A connection may have so many short listings open. Keys may be long or have expired, so it is not more. */
+const OPEN_LISTINGS_MAX = 8;
 
-function scanWork({ config: { limits } }: RequestsView, args: Arguments): number {
-  if (args.spanBytes > 2 * SHORT_PATTERN_BYTES) return limits.openWorkMax;
-  const work = WORK.KEY * SCANNED_CELLS.cells(args, SCAN_KEYS_MAX);
+/** The work of a command that spans keys, or is slow. Only a short SCAN and a SHALLOW one are likely cheap. */
+function spanningWork(
+  { config: { limits } }: RequestsView,
+  command: Command,
+  args: Arguments,
+): number {
+  const least = Math.floor(limits.openWorkMax / OPEN_LISTINGS_MAX);
+  if (hasFlag(command, COMMAND.SHALLOW) && hasFlag(command, COMMAND.READS)) return least;
+  if (command.split !== 'by-cursor' || args.spanBytes > 2 * SHORT_PATTERN_BYTES)
+    return limits.openWorkMax;
   return Math.min(
     limits.openWorkMax,
-    Math.max(work, Math.floor(limits.openWorkMax / OPEN_SCANS_MAX)),
+    Math.max(least, WORK.KEY * SCANNED_CELLS.cells(args, SCAN_KEYS_MAX)),
   );
 }
+
 const WORD_WORK = 16 * WORK.STEP;
 /** The work of compiling one byte of a script. */
 const COMPILE_WORK = 16 * WORK.STEP;
@@ -125,8 +133,8 @@ export class Estimator {
     this.#key.database = database;
     if (command.cost === 'script') return this.#scriptWork(node, command, args);
     if (command.cost === 'page') return this.#pageWork(node, args);
-    if (command.split === 'by-cursor') return scanWork(node, args);
-    if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
+    if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW))
+      return spanningWork(node, command, args);
     let work = WORK.KEY;
     for (let at = 0; (command.flags & COMMAND.WRITES) !== 0 && at < node.groups.length; at++) {
       const { store } = node.groups[at]!;

@@ -15,7 +15,7 @@ const FLAGS = {
   match: flag.text('<regexp>', 'commands: only those whose names match, such as ^z', ''),
   against: flag.TREES,
   rounds: flag.rounds(1),
-  ms: flag.integer("commands: the node's CPU time in a run", 25),
+  ms: flag.integer("commands: the node's CPU time in a run", 20),
   ops: flag.integer('etcd and http: requests in a run', 20_000),
   keys: flag.integer('tools: keys', 1_000_000),
   server: flag.SERVER,

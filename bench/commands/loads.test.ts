@@ -51,7 +51,11 @@ test('the load of each command on keys gets neither an error nor a null from a s
   );
   const replica = Replica.formed();
   const faults = loads.flatMap((load) => {
-    reply(replica, 'FLUSHALL', ...DATA[load.data](TINY).filter(([name]) => name !== 'MULTI' && name !== 'EXEC'));
+    reply(
+      replica,
+      'FLUSHALL',
+      ...DATA[load.data](TINY).filter(([name]) => name !== 'MULTI' && name !== 'EXEC'),
+    );
     for (let request = 0; request < cycleOf(load, TINY); request++) {
       const { fault } = count(1, reply(replica, ...requestOf(load, TINY, request, '')));
       if (fault !== null) return `${load.template}: ${fault}`;

@@ -171,7 +171,10 @@ function loadOf({ name, syntax, group, flags }: Command<unknown>): Load {
     visitsMax: (flags & COMMAND.FREES) === 0 ? Number.POSITIVE_INFINITY : VISITS_OF_POPS,
     writes: (flags & COMMAND.WRITES) !== 0,
     // A program waits for the reply of a blocking command, and for a subscription.
-    pipeline: (flags & COMMAND.BLOCKS) !== 0 && !name.startsWith('xread') || name.endsWith('subscribe') ? 1 : PIPELINE,
+    pipeline:
+      ((flags & COMMAND.BLOCKS) !== 0 && !name.startsWith('xread')) || name.endsWith('subscribe')
+        ? 1
+        : PIPELINE,
     ...more,
   };
 }

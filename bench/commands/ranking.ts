@@ -90,7 +90,9 @@ export async function rankCommands({ loads, nodes, valkey, ...effort }: Plan): P
   const failures: string[] = [];
   const add = (rows: Row[], row: Row): void => {
     rows.push(row);
-    say(`${row.name}: ${row.ratios.map((ratio, at) => `${row.cpuUs[at]} ÷ ${row.baseUs[at]} = ${ratio}`).join(', ')}`);
+    say(
+      `${row.name}: ${row.ratios.map((ratio, at) => `${row.cpuUs[at]} ÷ ${row.baseUs[at]} = ${ratio}`).join(', ')}`,
+    );
   };
   for (const load of loads) {
     const { items } = await stages.at(-1)!.control.call('COMMAND', 'INFO', load.name);

@@ -53,7 +53,9 @@ export class Stage implements Disposable {
     ]);
     const commands = [['FLUSHALL'], ...DATA[data](size)];
     const replies = await this.control.pipeline(commands);
-    const error = replies.flatMap((reply) => [reply, ...reply.items]).find(({ kind }) => kind === '-');
+    const error = replies
+      .flatMap((reply) => [reply, ...reply.items])
+      .find(({ kind }) => kind === '-');
     if (error !== undefined) throw new Error(`writing the data failed: ${textOf(error)}`);
     this.lastReply = lastWordOf(replies.at(-1)!);
     this.holds = wanted;
@@ -69,7 +71,11 @@ export async function warmTurnsUp({ server, control }: Stage): Promise<void> {
   if (server.kind !== 'nodes') return;
   for (let n = 0; n < WARM.TURNS; n++) {
     const key = keyName(n % 100);
-    await control.pipeline([['HSET', key, `${n % 7}`, 'value'], ['HLEN', key], ['INCRBY', 'number', '1']]);
+    await control.pipeline([
+      ['HSET', key, `${n % 7}`, 'value'],
+      ['HLEN', key],
+      ['INCRBY', 'number', '1'],
+    ]);
   }
 }
 
@@ -145,11 +151,16 @@ export async function measureLoad(
     const pid = side.stage.server.pids[0]!;
     // Valkey compiles nothing, so one wave warms it up.
     if (side.stage.server.kind !== 'nodes') return (await run(side, () => false)).sent;
-    for (let slice = 1; ; slice++) {
-      const [end, before] = [mainThreadMicrosOf(pid) + 1000 * ms, (await idleMicrosOf(pid)).workers];
+    const limit = mainThreadMicrosOf(pid) + WARM.SLICES_MAX * 1000 * ms;
+    for (;;) {
+      const [end, before] = [
+        mainThreadMicrosOf(pid) + 1000 * ms,
+        (await idleMicrosOf(pid)).workers,
+      ];
       const { sent } = await run(side, () => mainThreadMicrosOf(pid) < end);
-      const isCompiled = (await idleMicrosOf(pid)).workers - before < WARM.WORKERS_SHARE * 1000 * ms;
-      if (isCompiled || slice === WARM.SLICES_MAX) return sent;
+      const isCompiled =
+        (await idleMicrosOf(pid)).workers - before < WARM.WORKERS_SHARE * 1000 * ms;
+      if (isCompiled || mainThreadMicrosOf(pid) >= limit) return sent;
     }
   }
 

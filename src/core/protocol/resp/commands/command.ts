@@ -44,7 +44,8 @@ const BY_NAME = new WeakMap<Index, ReadonlyMap<string, Entry<Answer>>>();
 /** The entries that the words after the subcommand name. All, if there are no such words. */
 function named(index: Index, args: Arguments): (Entry<Answer> | null)[] {
   if (args.count <= 2) return index.entries;
-  const byName = BY_NAME.get(index) ?? new Map(everyEntry(index).map((entry) => [described(entry).name, entry]));
+  const byName =
+    BY_NAME.get(index) ?? new Map(everyEntry(index).map((entry) => [described(entry).name, entry]));
   BY_NAME.set(index, byName);
   const length = Math.min(args.count - 2, NAMED_MAX);
   return Array.from({ length }, (_, n) => byName.get(args.quoted(n + 2).toLowerCase()) ?? null);

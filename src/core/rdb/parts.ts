@@ -91,6 +91,8 @@ export interface Window {
   readonly size: number;
   readonly added: bigint;
   readonly duplicates: bigint;
+  /** The reader has left out messages, because their names are too long. */
+  readonly lacksMessages?: boolean;
 }
 
 export const DEFAULT_WINDOW = { seconds: 100, size: 100, added: 0n, duplicates: 0n } as const;

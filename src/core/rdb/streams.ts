@@ -224,13 +224,14 @@ function findIn(pending: readonly Delivery[], id: StreamId): Delivery | null {
 function* readProducers(input: RdbInput, sink: Sink): Job {
   const [seconds, size] = [yield* input.length(), yield* input.length()];
   const producers = yield* input.length();
+  let lacksMessages = false;
   for (let n = 0; n < producers; n++) {
     const producer = yield* input.string();
     for (let left = yield* input.length(); left > 0; left--) {
       const [message, id] = [yield* input.string(), yield* readId(input)];
       if (!input.isBeforeRedis8 && isMessageName(producer) && isMessageName(message)) {
         sink({ kind: 'produced', producer, message, id });
-      }
+      } else lacksMessages = true;
       if (input.meter.isDue) yield;
     }
     if (input.meter.isDue) yield;
@@ -248,6 +249,7 @@ function* readProducers(input: RdbInput, sink: Sink): Job {
     size,
     added: yield* readSigned(input),
     duplicates: yield* readSigned(input),
+    ...(lacksMessages && { lacksMessages }),
   };
   if (producers > 0 || !isDefaultWindow(settings)) sink({ kind: 'window', ...settings });
 }

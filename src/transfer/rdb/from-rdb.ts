@@ -26,6 +26,7 @@ const NAME_BYTES_SHOWN = 256;
 /** The names under which the search modules of Redis and Valkey store their indexes. */
 const SEARCH_MODULE = /^(ft_index|Vk-Search)/;
 const UNREAD_INDEXES = 'search indexes; import from the running server, or create them again';
+const LONG_MESSAGES = 'lacks the idempotent messages whose names are too long';
 
 export class RdbRecords implements RecordSource {
   readonly unit = 'byte';
@@ -63,6 +64,10 @@ export class RdbRecords implements RecordSource {
             const tail = event.type === 'stream' ? (await tails.next()).value : null;
             if (tail === undefined) throw new FileFault('it has changed while it was read');
             pages = this.#takes(event, pass) ? new KeyPages(event, tail) : null;
+            if (pages !== null && pass.isLast && tail?.head.idempotence?.lacksMessages) {
+              const lack = { key: event.name, type: event.type, reason: LONG_MESSAGES };
+              listKey(this.#progress, lack, event.database);
+            }
           } else if (event.kind === 'library' || event.kind === 'module') this.#note(event, pass);
           else if (pages !== null && event.kind !== 'selected') {
             // A full page waits for the next part, so that a key's last page is never empty.

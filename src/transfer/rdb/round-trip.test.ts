@@ -96,7 +96,7 @@ test('released entries and producers come back from a file for Redis 8, and in p
     listed: 'x\tstream\twhat XNACK and idempotent XADD have stored needs --redis-8\n',
   });
   await node.run('HSETEX h PXAT 4000000000000 FIELDS 1 f v');
-  for (const file of ['new.rdb --redis-8', 'a.jsonl'])
+  for (const file of ['new.rdb --redis-8', 'a.jsonl --allow-missing keys'])
     expect((await kv(node, `export ${file}`)).exit).toBe(0);
   const load = async (file: string): Promise<void> => {
     await node.run('FLUSHALL');

@@ -6,11 +6,9 @@ import { heldElements } from '../core/features/redelivery/draft-pops.ts';
 import { USUAL_NAMED } from '../core/named-settings.ts';
 import { NO_REVISIONS } from '../core/switch-over/history.ts';
 import { until } from '../runtime/testing/cluster.ts';
-import { restoreMatching } from './restore/match.ts';
-import { Target } from './restore/target.ts';
 import { LostWrites } from './standby/lost-writes.ts';
 import { cutOverFrom, promote } from './standby/switch-over.ts';
-import { LoneNode, Transcript } from './testing/backup-stage.ts';
+import { LoneNode } from './testing/backup-stage.ts';
 import { expectReplaced, numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
 
 /** The pops empty the key that has it. */
@@ -48,20 +46,6 @@ async function bootSource(groupCount: number) {
   };
   return { node, before: await contentsOf(node), pop, popAll };
 }
-
-test('a restore puts them back, as a whole and by a pattern', async () => {
-  const { node, before, popAll } = await bootSource(3);
-  await popAll();
-  expect(heldBy(node)).toBe(9);
-  const [plan, target] = [await node.backUp(), await LoneNode.boot()];
-  await target.restore(plan);
-  expect([await contentsOf(target), heldBy(target)]).toEqual([before, 0]);
-  await target.run('DEL qa qgone qz');
-  const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-  const job = { plan, progress: new Transcript(), target: new Target(target.client), ...choices };
-  await restoreMatching({ ...job, pattern: Buffer.from('q*') });
-  expect(await contentsOf(target)).toEqual(before);
-});
 
 test.each(['a.rdb', 'a.jsonl'])('an export to %s has them', async (name) => {
   const { node, before, popAll } = await bootSource(3);

@@ -229,6 +229,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly isGrowing?: boolean;
   /** With 1, the commands on a type all meet in one key. */
   readonly keysPerType?: number;
+  /** These replace the usual choices of the same words. */
+  readonly choices?: TypeCalls['choices'];
 }
 
 interface Condition {
@@ -355,7 +357,7 @@ export function expand(stream: Stream, setting: CallSetting, template: string): 
     }
     if (word === 'unix-ms') return [`${setting.wall + stream.pick(TIMES_MS)}`];
     if (word === 'unix-seconds') return [`${Math.floor(setting.wall / 1_000) + stream.below(4)}`];
-    const choices = CHOICES[word];
+    const choices = setting.choices?.[word] ?? CHOICES[word];
     return choices === undefined ? [word] : expand(stream, setting, stream.pick(choices));
   });
 }

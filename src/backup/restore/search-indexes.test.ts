@@ -1,10 +1,7 @@
 import { expect, test } from 'vitest';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
-import { until } from '../../runtime/testing/cluster.ts';
 import { accountOf } from '../../transfer/account.ts';
-import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
-import { planAt } from '../timeline.ts';
-import { verifyArchive } from '../verify.ts';
+import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { restoreMatching } from './match.ts';
 import { Target } from './target.ts';
 
@@ -52,28 +49,6 @@ test('an index of a later group is refused before the cluster is closed', async 
   const spread = await LoneNode.boot({ groupCount: 3 });
   await expect(spread.restore(await source.backUp())).rejects.toThrow('RESTORE_INDEX_REFUSED');
   expect(await spread.run('SET k v')).toBe('OK');
-});
-
-test('a restore to a moment has the indexes as the log had left them', async () => {
-  const [source, target, place] = [await LoneNode.boot(), await LoneNode.boot(), new MemoryPlace()];
-  const now = async () => (await new Target(source.client).status(0)).time;
-  await source.run('FT.CREATE early SCHEMA t TAG');
-  const following = await source.follow(place);
-  await source.run(
-    'FLUSHALL',
-    ...LINES,
-    'FT.ALTER books SCHEMA ADD n NUMERIC',
-    'FT.DROPINDEX {a}i DD',
-  );
-  const [time, definitions] = [await now(), await source.run('FT._DEFINITIONS')];
-  await until(async () => (await now()) > time);
-  await source.run('FT.DROPINDEX books DD');
-  await following.stop();
-  const archive = await archiveIn(place);
-  expect(await verifyArchive(archive, new Transcript())).toEqual([]);
-  expect(await target.restore(planAt(archive, time, null))).toMatchObject({ keys: 1 });
-  expect(await target.run('FT._DEFINITIONS')).toEqual(definitions);
-  expect(await found(target, 'shelf')).toBe(1);
 });
 
 test.each([1, 3])(

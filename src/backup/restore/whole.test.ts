@@ -74,18 +74,6 @@ test.each([1, 4])(
   },
 );
 
-test('collections that need many requests keep their order', async () => {
-  const [source, target] = await boot();
-  const items = Array.from({ length: 1500 }, (_, at) => `${at}`.padEnd(300, '.'));
-  const pairs = items.flatMap((item, at) => [at, item]);
-  await source.run(['RPUSH', 'list', ...items], ['SADD', 'set', ...items]);
-  await source.run(['HSET', 'hash', ...pairs], ['ZADD', 'zset', ...pairs]);
-  await source.client.callAll(items.map((item) => ['XADD', 'stream', '*', 'item', item]));
-  await source.run('XGROUP CREATE stream all 0', 'XREADGROUP GROUP all ann STREAMS stream >');
-  await target.restore(await source.backUp());
-  expect(await dump(target.client)).toEqual(await dump(source.client));
-});
-
 test.each([2, 1000])('a lease and its %d keys are left out', async (count) => {
   const [source, target] = await boot();
   const keys = Array.from({ length: count }, (_, at) => `service/${at}`);
@@ -107,17 +95,6 @@ test.each([1, 4])('indexes and notifications come back in %d groups', async (gro
   const rows = (await list()).map((it) => ['prefix', 'database', 'keys'].map((at) => it.get(at)));
   expect(rows.map(String).sort()).toEqual(['a/,0,3', 'b/,3,0', 'own/,0,0']);
   expect(await target.run('NOTIFICATIONS GET')).toBe('xE');
-});
-
-test('a backup goes from one group to four, and back', async () => {
-  const [[source, target], split] = [await boot(), await LoneNode.boot({ groupCount: 5 })];
-  await source.run(...EVERY_TYPE);
-  await split.restore(await source.backUp());
-  const plan = await split.backUp();
-  const keys = plan.archive.fulls[0]!.manifest.groups.map((group) => group.keys);
-  expect(keys.filter((count) => count > 0).length).toBeGreaterThan(1);
-  await target.restore(plan);
-  expect(await dump(target.client)).toEqual(await dump(source.client));
 });
 
 test('a setting comes from the backup only where the cluster has the default', async () => {

@@ -76,28 +76,6 @@ test.each(['all.jsonl', 'all.csv', 'all.tsv'])('%s keeps every byte of a string'
   expect(statSync(pathOf(name)).mode & 0o777).toBe(0o600);
 });
 
-test('JSON lines keep every type, and a stream its groups', async () => {
-  const stream = [
-    ...[1, 2, 3, 4].map((ms) => `XADD x ${ms}-1 a 1 a 2`),
-    ...['XGROUP CREATE x g 0', 'XREADGROUP GROUP g c COUNT 3 STREAMS x >', 'XDEL x 2-1'],
-  ];
-  await client.callAll([
-    ['HSET', 'h', '2', BINARY, BINARY, '', '1', 'v'],
-    ['RPUSH', 'l', 'a', BINARY, 'a'],
-    ['SADD', 's', BINARY, ''],
-    ['ZADD', 'z', '-inf', 'a', '0.1', BINARY, '1e300', 'c'],
-    ...stream.map((line) => line.split(' ')),
-    ['PEXPIREAT', 'x', 4e12],
-  ]);
-  const reads = ['HKEYS h', 'HVALS h', 'LRANGE l 0 -1', 'SMEMBERS s', 'ZRANGE z 0 -1 WITHSCORES'];
-  reads.push('XINFO STREAM x', 'XINFO GROUPS x', 'XPENDING x g', 'PEXPIRETIME x');
-  await roundTrip(
-    'types.jsonl',
-    reads.map((line) => line.split(' ')),
-    0,
-  );
-});
-
 test('a large collection has several lines, and a file that is cut off changes nothing', async () => {
   await client.callAll([
     ['RPUSH', 'l', ...numbers],

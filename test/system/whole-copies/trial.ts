@@ -1,0 +1,277 @@
+/** One seed: its draws, its sites, its writers and the commands that it has run. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Stream, Streams } from '../../../sim/world/streams.ts';
+import { Refused } from './client.ts';
+import { PAGE } from './edits.ts';
+import {
+  addUntaggedIndexes,
+  DATABASES,
+  GENERATORS,
+  type Generator,
+  PREFIXLESS_INDEX,
+  UNTAGGED_INDEX,
+} from './generators.ts';
+import { demandEqual, demandSuccess, type Rule } from './judge.ts';
+import { BUSY, type Item, type Reading, readKeys, SERIALS } from './reading.ts';
+import { killCommands, type Run, start } from './shell.ts';
+import { type Layout, Site } from './site.ts';
+import { type Notes, Pen, SETTLE_MS, Store } from './store.ts';
+
+export interface Route {
+  readonly name: string;
+  /** Whether the route's copy cannot have what this generator writes. */
+  readonly lacks?: (generator: Generator) => boolean;
+  /** Whether the route's target is its source. */
+  readonly isInPlace?: true;
+  run(trial: Trial): Promise<void>;
+}
+
+/**
+ *   all       every feature
+ *   some      each feature with a chance of three in four
+ *   carried   every feature that the route carries
+ */
+export type Mix = 'all' | 'some' | 'carried';
+
+export interface TrialPlan {
+  readonly seed: number;
+  readonly route: Route;
+  readonly isIntoSeveral: boolean;
+  readonly mix: Mix;
+}
+
+const TAGS = ['{k}', '{k}', '{a}', '{b}'];
+const STEPS = 120;
+/** A writer's pauses grow, so that a slow machine does not get many more writes than a fast one. */
+const PAUSE_GROWTH_MS = 4;
+/** No store fits into this quota, because each has one longer value. */
+const CRAMPED_BYTES = 32 * 1024;
+export const AMPLE_BYTES = 64 * 1024 * 1024;
+
+export class Trial {
+  readonly plan: TrialPlan;
+  /** The stream for a route's own choices. */
+  readonly choices: Stream;
+  readonly notes: Notes = { features: new Set(), limits: new Set() };
+  /** The types and parts that the sources' readings had. */
+  readonly contents = new Set<string>();
+  readonly runs: Run[] = [];
+  readonly generators: readonly Generator[];
+  readonly layouts: { readonly source: Layout; readonly target: Layout };
+  /** Whether the source's quota is full. */
+  readonly isTight: boolean;
+  readonly #streams: Streams;
+  readonly #folder = mkdtempSync(join(tmpdir(), 'apex-kv-copies-'));
+  readonly #stores: Store[] = [];
+  #quotaBytes = AMPLE_BYTES;
+  #isClosed = false;
+  /** Numbers the streams of the writers, because each takes as many draws as its time allows. */
+  #writers = 0;
+
+  constructor(plan: TrialPlan) {
+    const { route, mix } = plan;
+    this.plan = plan;
+    this.#streams = new Streams(`${plan.seed}`);
+    this.choices = this.#streams.stream('choices');
+    const target = plan.isIntoSeveral ? this.choices.pick(['home', 'spread'] as const) : 'one';
+    const source = this.choices.pick(['one', 'one', target, target, 'home', 'spread'] as const);
+    this.layouts = { source: route.isInPlace ? target : source, target };
+    this.isTight = this.choices.permille(300);
+    this.generators = GENERATORS.filter((it) =>
+      mix === 'some' ? this.choices.permille(750) : mix === 'all' || !route.lacks?.(it),
+    );
+  }
+
+  pathOf(name: string): string {
+    return join(this.#folder, name);
+  }
+
+  start(...args: string[]): Run {
+    this.runs.push(start(...args));
+    return this.runs.at(-1)!;
+  }
+
+  kv(...args: string[]): Promise<Run> {
+    return this.start(...args).ended;
+  }
+
+  /** Runs a command that must end with status 0. */
+  async succeed(...args: string[]): Promise<Run> {
+    const run = await this.kv(...args);
+    demandSuccess(run);
+    return run;
+  }
+
+  async #open(layout: Layout, quotaBytes: number | null, dropsLog: boolean): Promise<Store> {
+    // Three nodes cost several times as much, so few seeds have them.
+    const nodes = this.choices.permille(80) && this.plan.mix === 'carried' ? 3 : 1;
+    const folder = this.pathOf(`site-${this.#stores.length}`);
+    const site = await Site.open(folder, { layout, nodes, quotaBytes, dropsLog });
+    this.#stores.push(new Store(site, this.notes, this.isTight));
+    return this.#stores.at(-1)!;
+  }
+
+  /** Opens the source, which is still empty. */
+  openSource(dropsLog = false): Promise<Store> {
+    return this.#open(this.layouts.source, AMPLE_BYTES, dropsLog);
+  }
+
+  /** The quota that must be enough for the target. With the source's groups it is the source's. */
+  get enoughBytes(): number {
+    return this.layouts.source === this.layouts.target ? this.#quotaBytes : AMPLE_BYTES;
+  }
+
+  /** Opens the target. Now and then it has too little room, which the result tells. */
+  async openTarget(quotaBytes: number | null = this.enoughBytes) {
+    const isCramped = this.choices.permille(120);
+    const target = await this.#open(
+      this.layouts.target,
+      isCramped ? CRAMPED_BYTES : quotaBytes,
+      false,
+    );
+    if (isCramped) this.notes.limits.add('a target with too little room');
+    return { target, isCramped };
+  }
+
+  async setQuota({ site }: Store, bytes: number): Promise<void> {
+    await this.succeed('config', 'set', 'quota', `${bytes}`, '--nodes', site.nodes);
+  }
+
+  /** Whether an item is a search index that would cover other keys in the target's groups. */
+  readonly isMisfit = ({ part, name }: Item): boolean => {
+    const { target } = this.layouts;
+    const misfits = {
+      one: [],
+      home: [PREFIXLESS_INDEX],
+      spread: [PREFIXLESS_INDEX, UNTAGGED_INDEX],
+    };
+    return part === 'search indexes' && misfits[target].some((it) => it === name);
+  };
+
+  #newStream(): Stream {
+    return this.#streams.stream(`writer ${this.#writers++}`);
+  }
+
+  /** Writes what each store with the seed's features has. */
+  async fill(store: Store): Promise<void> {
+    const stream = this.#newStream();
+    const penOf = ({ name }: Generator) => new Pen(store, stream.fork(), name, TAGS);
+    const plain = SERIALS.slice(0, 2 * PAGE).map((n) => `SET spread:${n} ${n}`);
+    await store.site.client.offer([...plain, `SET spread:long ${'l'.repeat(CRAMPED_BYTES)}`]);
+    for (const it of this.generators) await it.fill(penOf(it));
+    const steppers = this.generators.filter(({ step }) => step !== null);
+    for (let done = 0; done < STEPS; done += 40) {
+      const drawn = Array.from({ length: 40 }, () => stream.pick(steppers));
+      await Promise.all(drawn.map((it) => it.step!(penOf(it))));
+    }
+  }
+
+  /** Draws the source's store, up to its quota if the seed is tight. */
+  async draw(source: Store): Promise<void> {
+    await this.fill(source);
+    const search = this.generators.find(({ name }) => name === 'search');
+    const pen = new Pen(source, this.#newStream(), 'search', TAGS);
+    if (search && pen.stream.permille(500)) await addUntaggedIndexes(pen);
+    if (!this.isTight) return;
+    const { client } = source.site;
+    this.#quotaBytes = source.site.fullestBytes + 16 * 1024;
+    await client.call(['CONFIG', 'SET', 'quota', this.#quotaBytes]);
+    for (let [n, bytes] = [0, 64 * 1024]; bytes >= 256; n++) {
+      const [reply] = await client.offer([['SET', `{a}filler:${n}`, 'f'.repeat(bytes)]]);
+      if (reply instanceof Refused) bytes /= 4;
+    }
+    this.notes.limits.add('a full quota');
+    if (!search) return;
+    await client.offer(['DEL {a}long:3']);
+    await pen.send('FT.CREATE {a}waiting PREFIX 1 {a} SCHEMA text TEXT');
+    await sleep(20);
+    if (JSON.stringify(await pen.send('FT.INFO {a}waiting')).includes('quota is full'))
+      this.notes.limits.add('an index whose build waits for room');
+  }
+
+  /** Repeats `step` until the result is called. It runs at least `least` times. */
+  repeat(step: () => Promise<unknown>, least = 5): () => Promise<void> {
+    let isStopped = false;
+    const running = (async () => {
+      for (let done = 0; !this.#isClosed && (!isStopped || done < least); done++) {
+        await step();
+        await sleep(PAUSE_GROWTH_MS * done);
+      }
+    })();
+    running.catch(() => {});
+    return () => {
+      isStopped = true;
+      return running;
+    };
+  }
+
+  /** Writes with all of the seed's generators, until the result is called. */
+  load(store: Store): () => Promise<void> {
+    const stream = this.#newStream();
+    const penOf = ({ name }: Generator) => new Pen(store, stream.fork(), name, TAGS);
+    const steppers = this.generators.filter(({ step }) => step !== null);
+    const queues = this.generators.find(({ name }) => name === 'redelivery');
+    return this.repeat(() => {
+      if (queues && stream.permille(100)) return queues.fill(penOf(queues));
+      if (stream.permille(50)) return store.confirmPops();
+      const drawn = Array.from({ length: 4 }, () => stream.pick(steppers));
+      const isFill = stream.permille(100);
+      if (isFill) return drawn[0]!.fill(penOf(drawn[0]!));
+      return Promise.all(drawn.map((it) => it.step!(penOf(it))));
+    });
+  }
+
+  /**
+   * Changes the busy keys while `work` runs, and returns each state that they had. `work` may close the
+   * site, which ends the writes.
+   */
+  async whileBusy<Result>(store: Store, work: () => Promise<Result>) {
+    const stream = this.#newStream();
+    const writers = this.generators.filter(({ staysInTags }) => staysInTags);
+    const write = (): Promise<unknown> => {
+      const { name, step } = stream.pick(writers);
+      return step!(new Pen(store, stream.fork(), name, [BUSY]));
+    };
+    const moments: Reading[] = [];
+    const record = async (): Promise<void> => {
+      await sleep(SETTLE_MS);
+      moments.push(await readKeys(store.site.client, `${BUSY}*`, [...new Set(DATABASES)]));
+    };
+    await record();
+    const stop = this.repeat(() => write().then(record), 0);
+    try {
+      return { result: await work(), moments };
+    } finally {
+      await stop();
+    }
+  }
+
+  /** Reads a source, and notes what it has. */
+  async read(source: Store): Promise<Reading> {
+    const reading = await source.read();
+    for (const { part, type } of reading.values()) this.contents.add(part).add(type);
+    if (source.holdsPops) this.contents.add('popped elements');
+    return reading;
+  }
+
+  /** `expected` gets the target's reading, and returns that of the source. */
+  async compare(target: Store, rule: Rule, expected: (copy: Reading) => Reading): Promise<Reading> {
+    const copy = await target.read();
+    const own = [...target.ownIndexes].filter(([label]) => copy.has(label));
+    demandEqual(new Map([...own, ...expected(copy)]), copy, rule);
+    return copy;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    killCommands();
+    for (const store of this.#stores) {
+      await store.site.close();
+      store.forgetPops();
+    }
+    rmSync(this.#folder, { recursive: true });
+  }
+}

@@ -72,6 +72,18 @@ test.each([1, 3])(
   },
 );
 
+test('an undo puts a held pop back, also if the flush shares its entry with earlier writes', async () => {
+  const { node, following, trail, undo } = await archived(1);
+  await node.run('RPUSH jobs 1 2');
+  await node.connect().call('BLPOP', 'jobs', '1');
+  await Promise.all([node.run('SET early 1'), node.run('FLUSHALL'), node.run('SET later 1')]);
+  await following.untilStored();
+  await node.run('DEL later');
+  expect(await undo((await trail())[0]!.undo!)).toMatchObject({ status: 0 });
+  expect(await node.run('LRANGE jobs 0 -1')).toEqual(['1', '2']);
+  expect(await node.run('MGET early later')).toEqual(['1', null]);
+});
+
 test('an undo stops at queues that have new jobs, and its advice keeps all jobs', async () => {
   const { node, following, trail, undo } = await archived(2);
   const others = Array.from({ length: 20 }, (_, n) => `SET other:${n} 1`);

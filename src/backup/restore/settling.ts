@@ -1,5 +1,6 @@
 /** Puts what the holdings keep outside the keys of a replica back into them, before a restore reads the keys. */
 import type { GroupId, LogIndex } from '../../base/units.ts';
+import { skipRestOfEntry } from '../../core/apply/apply.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
@@ -16,10 +17,19 @@ export function settled(replica: Replica): StoreState {
   // The copy may be that of a standby, or of a sealed cluster.
   fence.refusesWrites = false;
   for (const { restore } of HOLDINGS) {
-    for (const words of restore.settle?.(state) ?? []) replica.apply(nextEntry(state, words));
+    for (const words of restore.settle?.(state) ?? []) {
+      endPausedEntry(replica);
+      replica.apply(nextEntry(state, words));
+    }
   }
   fence.refusesWrites = refusesWrites;
   return state;
+}
+
+/** An undo stops inside the entry of the mistake (before.ts), and no other entry can begin until that one has ended. */
+function endPausedEntry(replica: Replica): void {
+  if (replica.state.paused !== null) skipRestOfEntry(replica.state);
+  while (replica.state.paused !== null) replica.step({ kind: 'resume' });
 }
 
 export function nextEntry(state: StoreState, words: readonly string[]): Uint8Array {

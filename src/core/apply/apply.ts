@@ -125,6 +125,13 @@ function resume(this: EntryRun, state: StoreState, out: StoreOut): void {
   continueEntry(state, this, out);
 }
 
+/** Makes an entry that is paused between two commands skip its remaining ones. Only a tool's replica may do that. */
+export function skipRestOfEntry({ paused }: StoreState): void {
+  const run = paused as EntryRun;
+  assert(!run.isInCommand, 'internal', 'half a command is skipped');
+  run.ordinal = run.header.count;
+}
+
 function reportTo(state: StoreState, out: StoreOut): void {
   const { messages } = state.scratch.transaction.call;
   const isNotifying = out.notifications !== 0 && out.messages !== null;

@@ -64,8 +64,8 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     note: 'a copy of an etcd drops a lease that still has keys',
     edits: [
       {
-        file: 'src/core/features/etcd/copy.ts',
-        find: ' && !hasKeys(space, change.id)',
+        file: 'src/core/features/etcd/mirror.ts',
+        find: 'if (!names.seekWithin(cell.of(LIST.ATTACHED).lease(id), ATTACHED_PREFIX_BYTES))',
         replace: '',
       },
     ],

@@ -300,7 +300,7 @@ export const BACKUPS = {
   RESTORE_INDEX_REFUSED: notApplied(
     EXIT.ERROR,
     'The cluster cannot hold a search index of the backup.',
-    'Restore into a cluster with the same groups as the backed-up one, or with one group. To restore the keys without such indexes, add `--skip-refused-indexes`.',
+    'Restore into a cluster with the same groups as the backed-up one, or with one group. To restore the keys without such indexes, add `--allow-missing search-indexes`.',
   ),
   RESTORE_OLD_USERS: notApplied(
     EXIT.PRECONDITION_FAILED,

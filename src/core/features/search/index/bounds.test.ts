@@ -9,10 +9,11 @@ import {
   commandsEntry,
   keyed,
   put,
-  type Replica,
+  Replica,
 } from '../../../apply/testing/fixture.ts';
 import { Session } from '../../../apply/testing/fixture-queries.ts';
 import { call, readCall } from '../../../apply/testing/fixture-words.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { contentDigest } from '../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../types.ts';
 
@@ -115,6 +116,23 @@ test('a request whose keys take too much work in all their indexes is refused, a
   expect(replica.read([readCall('DBSIZE')])[0]!.value).toContain(':0\r\n');
   checkWholeStore(replica.state);
 });
+
+test.each([
+  [SINCE.search, STATUS.TRANSACTION_TOO_LARGE],
+  [SINCE.wholeCopies, STATUS.VALUE],
+])(
+  'a group that follows at level %d gives one such key the status %d, and refuses two',
+  (featureLevel, status) => {
+    const replica = Replica.formed({ featureLevel, groupCount: 1 }, CONFIG);
+    for (const name of list(10, String)) replica.one(call(costlyIndex(name)));
+    replica.one(call('FOLLOW BEGIN 0 importer'));
+    const statusOf = (...keys: string[]) =>
+      replica.one(
+        call('FOLLOW APPLY 0 importer 0 1 p', ...keys.map((key) => ['JSON.SET', key, '$', COSTLY])),
+      ).status;
+    expect([statusOf('a', 'b'), statusOf('a')]).toEqual([STATUS.TRANSACTION_TOO_LARGE, status]);
+  },
+);
 
 test('the searches of a request cannot analyze its own writes without end', () => {
   const session = new Session(CONFIG);

@@ -4,6 +4,8 @@ import { createHash } from 'node:crypto';
 export interface Size {
   readonly name: string;
   readonly keys: number;
+  /** A node remembers for a while which keys were large, so each size has keys of its own. */
+  readonly firstKey: number;
   /** Of each collection. Strings grow with it too. */
   readonly elements: number;
   /** How often a request repeats a part that is no key, such as a field with its value. */
@@ -11,11 +13,25 @@ export interface Size {
   readonly connections: number;
 }
 
-export const SMALL: Size = { name: 'small', keys: 1024, elements: 10, repeats: 1, connections: 16 };
-export const LARGE: Size = { name: 'large', keys: 32, elements: 1000, repeats: 20, connections: 4 };
+export const SMALL: Size = {
+  name: 'small',
+  keys: 1024,
+  firstKey: 0,
+  elements: 10,
+  repeats: 1,
+  connections: 16,
+};
+export const LARGE: Size = {
+  name: 'large',
+  keys: 32,
+  firstKey: 20_000,
+  elements: 1000,
+  repeats: 20,
+  connections: 4,
+};
 /** These differ only in the stored data, so their ratio shows how a cost grows with it. */
 export const GROWTH: readonly [Size, Size] = [
-  { ...LARGE, name: '100', elements: 100, repeats: 1 },
+  { ...LARGE, name: '100', firstKey: 40_000, elements: 100, repeats: 1 },
   { ...LARGE, name: '1000', repeats: 1 },
 ];
 
@@ -46,15 +62,15 @@ export const placeOf = (n: number): Words => [
  */
 const copies =
   (make: (key: string, elements: number[]) => Words[]): Data =>
-  ({ keys, elements }) => [
+  ({ keys, firstKey, elements }) => [
     ...[0, 1].flatMap((n) =>
       make(
-        `original:${n}`,
+        `original:${firstKey + n}`,
         times(elements, (at) => (n * elements) / 2 + at),
       ),
     ),
     ['MULTI'],
-    ...times(keys, (n) => ['COPY', `original:${n % 2}`, keyName(n)]),
+    ...times(keys, (n) => ['COPY', `original:${firstKey + (n % 2)}`, keyName(firstKey + n)]),
     ['EXEC'],
   ];
 
@@ -67,7 +83,10 @@ const added = (command: string, wordsOf: (n: number) => Words, ...after: string[
 
 const followedBy =
   (data: Data, ...commands: Words[]): Data =>
-  (size) => [...data(size), ...commands];
+  (size) => [
+    ...data(size),
+    ...commands.map((it) => it.map((word) => (word === 'key' ? keyName(size.firstKey) : word))),
+  ];
 
 const fieldOf = (n: number): Words => [elementName(n), `${1000 * n}`];
 
@@ -113,7 +132,7 @@ export const DATA = {
   'expiring fields': copies((key, elements) => [
     ['HSETEX', key, 'EX', '100000', 'FIELDS', `${elements.length}`, ...elements.flatMap(fieldOf)],
   ]),
-  dump: followedBy(hash, ['DUMP', 'original:0']),
+  dump: followedBy(hash, ['DUMP', 'key']),
   list: added('RPUSH', (n) => [elementName(n)]),
   numbers: added('RPUSH', (n) => [`${(n * 7919) % 10_007}`]),
   set: added('SADD', (n) => [elementName(n)]),
@@ -125,13 +144,13 @@ export const DATA = {
   scripting: followedBy(hash, ['SCRIPT', 'LOAD', SCRIPT], ['FUNCTION', 'LOAD', 'REPLACE', LIBRARY]),
   json: copies((key, elements) => [['JSON.SET', key, '$', documentOf(elements)]]),
   bloom,
-  'bloom head': followedBy(bloom, ['BF.SCANDUMP', 'original:0', '0']),
+  'bloom head': followedBy(bloom, ['BF.SCANDUMP', 'key', '0']),
   // Leases that one transaction grants have the same token.
-  lease: ({ keys }) => [['MULTI'], ...times(keys, (n) => words(`LEASE GRANT ${keyName(n)} 1000000`)), ['EXEC']],
-  index: ({ elements }) => [words('INDEX ADD key:'), ...times(10 * elements, (n) => ['SET', keyName(n), 'value'])],
-  search: ({ elements }) => [
+  lease: ({ keys, firstKey }) => [['MULTI'], ...times(keys, (n) => words(`LEASE GRANT ${keyName(firstKey + n)} 1000000`)), ['EXEC']],
+  index: ({ elements, firstKey }) => [words('INDEX ADD key:'), ...times(10 * elements, (n) => ['SET', keyName(firstKey + n), 'value'])],
+  search: ({ elements, firstKey }) => [
     words('FT.CREATE goods PREFIX 1 key: SCHEMA kind TAG price NUMERIC'),
-    ...times(10 * elements, (n) => words(`HSET ${keyName(n)} kind kind${n % 10} price ${n}`)),
+    ...times(10 * elements, (n) => words(`HSET ${keyName(firstKey + n)} kind kind${n % 10} price ${n}`)),
   ],
 } satisfies Record<string, Data>;
 

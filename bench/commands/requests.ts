@@ -111,7 +111,14 @@ export function requestOf(load: Load, size: Size, request: number, lastReply: st
     const place = visit * size.repeats + (isKey ? 0 : repeat);
     const element = shared + ((key + STRIDE * place) % shared);
     const fresh = 2 * size.elements + request * size.repeats + repeat;
-    return { size, request, key: key + (isKey ? repeat : 0), element, fresh, lastReply };
+    return {
+      size,
+      request,
+      key: size.firstKey + key + (isKey ? repeat : 0),
+      element,
+      fresh,
+      lastReply,
+    };
   };
   return load.template.split(' ; ').map((command) =>
     command.match(/\(.*?\)|\S+/g)!.flatMap((part) => {

@@ -35,6 +35,20 @@ test('large searches share fewer entries after the first batch, and small ones r
   expect(entriesFor(FIND_NONE)).toBe(usual);
 });
 
+test.each(['BITOP AND target one other', 'COPY one target REPLACE'])(
+  'the estimate of %s does not grow with each repetition',
+  (command) => {
+    const scenario = startScenario(1, {}, { clients: 0 });
+    scenario.request((client) => client.put('first', ''));
+    const client = new ScriptedRedisClient(scenario, 1);
+    client.ask('SETRANGE one 20000 x', 'SETRANGE other 20000 x');
+    const { counters } = scenario.state(1);
+    const before = counters.proposals;
+    client.ask(...Array(100).fill(command));
+    expect(counters.proposals - before).toBeLessThan(15);
+  },
+);
+
 test('with BCAST, an invalidation does not overtake the postponed reply to a read', () => {
   // The whole pipeline runs in one turn, as it would after a low estimate.
   const limits = { ...NODE_DEFAULTS.limits, openWorkMax: 2 ** 25 };

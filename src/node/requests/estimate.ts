@@ -332,7 +332,7 @@ export class Estimator {
     for (let word = first; isSized && word <= last && sizes.hasLarge(node); word += step) {
       const size = sizes.sizeOf(node, this.#keyAt(args.at[word]!, args.bytes[word]!));
       total += size;
-      largest = Math.max(largest, size);
+      if (word !== targetOf(command, last)) largest = Math.max(largest, size);
     }
     if (command.readsRange && args.count > 3) {
       total = part(total, args.integer(2) ?? 0, args.integer(3) ?? 0);
@@ -365,8 +365,9 @@ export class Estimator {
       if (command.reach !== null) return this.#grow(node, key, command.reach(args));
       const next = word + 1 < args.count ? args.bytes[word + 1]! : 0;
       const given = first === last ? args.spanBytes : next;
-      if (isMoving) this.sizes.noteValue(node, key, moved);
-      else if (hasFlag(command, COMMAND.SHALLOW)) this.sizes.noteAppend(node, key, given);
+      if (isMoving) {
+        if (word === (targetOf(command, last) ?? word)) this.sizes.noteValue(node, key, moved);
+      } else if (hasFlag(command, COMMAND.SHALLOW)) this.sizes.noteAppend(node, key, given);
       else this.sizes.noteValue(node, key, given);
     }
     return 0;
@@ -384,6 +385,15 @@ function indexingWork(search: SearchIndexes, command: Command, args: Arguments):
     return work >= WORK_MAX;
   });
   return Math.min(work, WORK_MAX);
+}
+
+/**
+ * The only word among a command's keys that gets a value from the others, or null if any may. A size that is
+ * noted for a source, or taken from the target, would grow again with each request.
+ */
+function targetOf({ effect, keys }: Command, last: number): number | null {
+  if (effect === 'stores-first') return keys[0];
+  return effect === 'renames' || effect === 'copies' ? last : null;
 }
 
 /** A command on collections that stores in its last key has only one source, which is word 1. */

@@ -3,6 +3,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { whyRounded } from '../../core/features/json/rounding.ts';
 import type { Change } from '../../core/features/replayed/stream-words.ts';
+import { dependsOnJsonModule } from '../../core/features/replayed/stream-words.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { accountOf } from '../account.ts';
 import { Content } from '../files/content.ts';
@@ -13,7 +14,6 @@ import { loadSnapshot } from '../follow/snapshot.ts';
 import { StreamFault, type Unit } from '../follow/units.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import { RdbFile } from '../rdb/rdb-file.ts';
-import { isAmbiguous } from '../redis/rewrites.ts';
 import { demandKeys } from '../safety/second-check.ts';
 
 const START_BYTES = 64;
@@ -21,7 +21,7 @@ const DOCUMENT_WORD = 3;
 
 /** Whether the replay of a command of Valkey may give another document than Valkey has. */
 const mayDiffer = (change: Change): boolean =>
-  isAmbiguous(change) ||
+  dependsOnJsonModule(change) ||
   (change.command.name === 'json.set' && whyRounded(change.args.view(DOCUMENT_WORD)) !== null);
 
 /** Whether the file starts with a command, perhaps after a timestamp. */

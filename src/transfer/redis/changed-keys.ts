@@ -9,12 +9,14 @@
  */
 import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
 import { keyWordsOf } from '../../core/features/replayed/effects.ts';
-import { type Change, targetDatabaseOf } from '../../core/features/replayed/stream-words.ts';
+import {
+  type Change,
+  statesItsResult,
+  targetDatabaseOf,
+} from '../../core/features/replayed/stream-words.ts';
 import { isFlush } from '../follow/command-stream.ts';
 import type { Unit } from '../follow/units.ts';
 
-/** Redis also sends the removals by itself, when keys and fields expire after the writers have stopped. */
-const STATE_THEIR_RESULT = new Set(['set', 'mset', 'del', 'unlink', 'hdel']);
 /** A key that changes more often would seldom be equal on both sides, so it waits. */
 const QUIET_MS = 100;
 const BYTES_MAX = 64 * 1024 * 1024;
@@ -92,7 +94,7 @@ export class ChangedKeys {
       for (const name of [...this.#taken, ...this.differing.keys()]) this.#touch(name, now);
       return;
     }
-    const isCertain = STATE_THEIR_RESULT.has(command.name);
+    const isCertain = statesItsResult(command);
     if (isCertain && this.#taken.size + this.differing.size === 0) return;
     const target = targetDatabaseOf(change);
     for (const word of keyWordsOf(change)) {

@@ -1,9 +1,12 @@
 /** Reads keys from Redis again, where replaying its commands would not give, or has not given, the same value. */
 import { storeCommand } from '../../core/apply/table.ts';
-import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { rootPathOf } from '../../core/features/json/path.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { keyWordsOf } from '../../core/features/replayed/effects.ts';
-import type { Change } from '../../core/features/replayed/stream-words.ts';
+import {
+  type Change,
+  createsDocument,
+  dependsOnJsonModule,
+} from '../../core/features/replayed/stream-words.ts';
 import type { Words } from '../../core/features/talk.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
@@ -88,13 +91,6 @@ async function rewriteOf(
   return [...commands, ['PEXPIREAT', key, expiry.at ?? readAt + expiry.leftMs]];
 }
 
-const isRoot = (args: Arguments, word: number): boolean =>
-  word >= args.count || rootPathOf(args.span(word)) !== null;
-
-/** Setting or deleting the root means the same in every JSON module. */
-export const isAmbiguous = ({ command, args }: Change): boolean =>
-  command.group === 'json' && !(isRoot(args, 2) && /^json\.(set|del|forget)$/.test(command.name));
-
 /**
  * Valkey's JSON module gives paths other meanings than Redis and a cluster do. So its changes of a key
  * give way to one JSON.SET of the document that the server has now.
@@ -107,17 +103,17 @@ export async function withWholeDocuments(all: Iterable<Unit>, source: Source): P
   const latest = new Map<string, { key: Uint8Array; database: number; changes: Change[] }>();
   const replacementsOf = (change: Change): Change[][] =>
     keyWordsOf(change).map((word) => {
-      const { args, command, database } = change;
+      const { args, database } = change;
       const [key, changes]: [Uint8Array, Change[]] = [args.view(word), []];
       // Later commands may need the key, even if it is gone by now.
-      if (isRoot(args, word + 1) && /^json\.(mset|merge)$/.test(command.name))
+      if (createsDocument(change, word))
         changes.push(settingOf(key, args.view(word + 2), 'NX', database));
       latest.set(`${database} ${args.text(word)}`, { key, database, changes });
       return changes;
     });
   const units = copiesOf(all).map(({ changes, mark }) => ({
     pieces: changes.flatMap((change) =>
-      isAmbiguous(change) ? replacementsOf(change) : [[change]],
+      dependsOnJsonModule(change) ? replacementsOf(change) : [[change]],
     ),
     mark,
   }));

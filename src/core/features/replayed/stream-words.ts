@@ -2,6 +2,7 @@
 
 import type { Arguments } from '../../commands/arguments.ts';
 import type { Command } from '../../commands/row.ts';
+import { rootPathOf } from '../json/public.ts';
 
 /** A command that has changed the source. */
 export interface Change {
@@ -27,6 +28,24 @@ export const isMessage = (args: Arguments): boolean =>
   args.count > 0 && args.oneOf(0, ['PUBLISH', 'SPUBLISH']) !== null;
 
 export const isRestore = ({ name }: Command): boolean => name.startsWith('restore');
+
+/** Redis also sends the removals by itself, when keys and fields expire after the writers have stopped. */
+const STATE_THEIR_RESULT = new Set(['set', 'mset', 'del', 'unlink', 'hdel']);
+
+/** Whether the command states its whole result, so that it means the same in every server. */
+export const statesItsResult = ({ name }: Command): boolean => STATE_THEIR_RESULT.has(name);
+
+/** Whether this word is missing, or is the path of a JSON document's root. */
+const isRoot = (args: Arguments, word: number): boolean =>
+  word >= args.count || rootPathOf(args.span(word)) !== null;
+
+/** Only setting or deleting the root means the same in every JSON module. */
+export const dependsOnJsonModule = ({ command, args }: Change): boolean =>
+  command.group === 'json' && !(isRoot(args, 2) && /^json\.(set|del|forget)$/.test(command.name));
+
+/** Whether such a command creates the key in this word if that is missing. */
+export const createsDocument = ({ command, args }: Change, word: number): boolean =>
+  isRoot(args, word + 1) && /^json\.(mset|merge)$/.test(command.name);
 
 /** The key has come from another master of a Redis Cluster. */
 export const isMigration = ({ command }: Change): boolean => command.name === 'restore-asking';

@@ -123,9 +123,9 @@ test.each([
 ])(
   'a group that follows at level %d gives one such key the status %d, and refuses two',
   (featureLevel, status) => {
-    const replica = Replica.formed({ featureLevel, groupCount: 1 }, CONFIG);
+    const replica = Replica.formed({ featureLevel, groupCount: 1 }, { ...CONFIG, group: 0 });
     for (const name of list(10, String)) replica.one(call(costlyIndex(name)));
-    replica.one(call('FOLLOW BEGIN 0 importer'));
+    expect(replica.one(call('FOLLOW BEGIN 0 importer')).value).toContain('+OK');
     const statusOf = (...keys: string[]) =>
       replica.one(
         call('FOLLOW APPLY 0 importer 0 1 p', ...keys.map((key) => ['JSON.SET', key, '$', COSTLY])),

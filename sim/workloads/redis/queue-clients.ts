@@ -175,8 +175,13 @@ export class QueueClients {
     return contents.size === 4 ? contents : null;
   }
 
+  /** Many clients join a consumer's node, because order and early pops concern the clients of one node. */
   #connect(): { caller: Caller; node: NodeId } {
-    const node = this.#stream.pick(this.#scenario.reachable);
+    const { reachable } = this.#scenario;
+    const shared = this.#stream.permille(600)
+      ? this.#stream.pick(this.#consumers)?.node
+      : undefined;
+    const node = reachable.find((it) => it === shared) ?? this.#stream.pick(reachable);
     return { caller: new Caller(this.#scenario, node, 'queues'), node };
   }
 
@@ -192,7 +197,7 @@ export class QueueClients {
   #stepProducer(at: number): void {
     const caller = this.#producers[at] ?? null;
     if (caller === null || caller.isOver) this.#producers[at] = this.#connect().caller;
-    else if (caller.isOverdue) caller.disconnect();
+    else if (caller.isOverdue || (caller.isIdle && this.#stream.permille(100))) caller.disconnect();
     else if (caller.isIdle) this.#push(caller);
   }
 

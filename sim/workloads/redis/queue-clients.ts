@@ -203,13 +203,15 @@ export class QueueClients {
 
   #push(caller: Caller): void {
     const stream = this.#stream;
-    const key = stream.pick([A, A, B, SORTED]);
+    const awaited = stream.pick(this.#consumers)?.open?.words ?? [];
+    const key = [A, B, SORTED].find((it) => awaited.includes(it)) ?? stream.pick([A, A, B, SORTED]);
     const ids = Array.from({ length: stream.pick([1, 1, 3]) }, () => this.check.push());
     const elements = ids.flatMap((id) => (key === SORTED ? [`${id}.5`, `e${id}`] : [`e${id}`]));
     this.#select(caller);
     caller.send([key === SORTED ? 'ZADD' : 'RPUSH', key, ...elements], (reply) => {
       if (isUncertain(reply)) return;
       for (const id of ids) this.check.settle(id, reply.kind === ':' ? 'acknowledged' : 'refused');
+      if (this.check.pushed < ELEMENTS_MAX) this.#goOn(caller, 500, () => this.#push(caller));
     });
     // This makes some leave while their attempt is under way.
     const consumer = stream.pick(this.#consumers);
@@ -217,6 +219,14 @@ export class QueueClients {
     this.#scenario.world.scheduler.after(stream.below(8_000), QUEUE_EVENT, 0, () =>
       this.#leave(consumer),
     );
+  }
+
+  /** With this chance, a client that has got its reply sends its next command at once, as those of real queues do. */
+  #goOn(caller: Caller, permille: number, send: () => void): void {
+    if (!this.#stream.permille(permille)) return;
+    this.#scenario.world.scheduler.after(this.#stream.below(10_000), QUEUE_EVENT, 0, () => {
+      if (!this.#isOver && caller.isIdle && !caller.isOver) send();
+    });
   }
 
   #leave(consumer: Consumer): void {
@@ -228,13 +238,15 @@ export class QueueClients {
     const consumer = this.#consumers[at] ?? null;
     if (consumer === null || consumer.caller.isOver) {
       if (consumer?.open) this.#gone.push(consumer);
-      this.#consumers[at] = {
+      const fresh = {
         ...this.#connect(),
         isLeaving: false,
         isNamed: false,
         taken: null,
         open: null,
       };
+      this.#consumers[at] = fresh;
+      this.#goOn(fresh.caller, 900, () => this.#pop(fresh));
     } else if (consumer.open !== null) {
       if (this.#stream.permille(50)) this.#leave(consumer);
       else if (this.#redelivers && this.#stream.permille(60))
@@ -257,6 +269,7 @@ export class QueueClients {
     if (stream.permille(100)) consumer.caller.send(['HELLO', '3']);
     consumer.caller.send(words, (reply) => {
       consumer.open = null;
+      this.#goOn(consumer.caller, 900, () => consumer.isLeaving || this.#pop(consumer));
       if (words[0] === 'BLMOVE') return;
       if (this.#mayRedeliver()) this.#noteTaken(consumer, { words, sentUs }, reply);
       if (!this.#redelivers && isUncertain(reply)) this.check.mayLose += TAKEN_MAX;

@@ -56,8 +56,8 @@ export const BACKUP: Route = {
 async function startArchive(trial: Trial, source: Store) {
   const place = trial.pathOf('archive');
   const flags = [
-    '--interval=100ms',
-    `--snapshot-every=${trial.choices.pick(['6h', '6h', '300ms'])}`,
+    '--interval=200ms',
+    `--snapshot-every=${trial.choices.pick(['6h', '6h', '700ms'])}`,
   ];
   const stopLoad = trial.load(source);
   const archiver = trial.start('backup', 'follow', place, ...flags, '--nodes', source.site.nodes);
@@ -65,7 +65,7 @@ async function startArchive(trial: Trial, source: Store) {
     const now = Date.now();
     return until(async () => {
       assert(archiver.status === null, `The archiver has ended:\n${archiver.text}`);
-      await sleep(150 + (Date.now() - now) / 2);
+      await sleep(250 + (Date.now() - now) / 2);
       const { status, text } = await trial.kv('backup', 'list', place, '-o', 'json');
       const rows: { kind: string; to: string }[] = status === 0 ? JSON.parse(text) : [];
       return rows.some(({ kind, to }) => kind === 'log' && Date.parse(to) > now);

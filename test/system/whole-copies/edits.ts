@@ -57,13 +57,13 @@ export const COPY_MUTANTS: readonly CopyMutant[] = [
   },
   {
     id: 'drops-alias',
-    route: 'switch-over',
+    route: 'backup',
     finding: /alias "\S+" is missing/,
     edits: [
       {
         file: 'src/core/features/search/definitions/catalog.ts',
-        find: '...[...aliases].map(',
-        replace: '...[...aliases].slice(1).map(',
+        find: "[...aliases].map((pair) => ['FT.ALIASADD'",
+        replace: "[...aliases].slice(1).map((pair) => ['FT.ALIASADD'",
       },
     ],
   },

@@ -68,14 +68,13 @@ function demandCoverage(coverage: Coverage, seeds: number): void {
   const cells = Array.from({ length: ROUND_SEEDS }, (_, seed) => cellOf(planOf(seed)));
   const crossed = cells.flatMap((cell) => GENERATORS.map(({ name }) => `${cell} with ${name}`));
   const features = GENERATORS.map(({ name }) => `the feature ${name}`);
-  const least = (names: readonly string[]) => Math.min(...names.map((it) => coverage.countOf(it)));
-  console.log(`Each route and kind of target had each feature at least ${least(crossed)} times.`);
+  const wanted = [...features, ...CONTENTS];
+  if (seeds >= THOROUGH_SEEDS) {
+    const least = Math.min(...crossed.map((it) => coverage.countOf(it)));
+    console.log(`Each route and kind of target had each feature at least ${least} times.`);
+    wanted.push(...crossed, ...LIMITS);
+  }
   console.log(`Reached: ${LIMITS.map((it) => `${it} ${coverage.countOf(it)}`).join(', ')}.`);
-  const wanted = [
-    ...features,
-    ...CONTENTS,
-    ...(seeds >= THOROUGH_SEEDS ? [...crossed, ...LIMITS] : []),
-  ];
   const missed = wanted.filter((it) => coverage.countOf(it) === 0);
   assert(missed.length === 0, `No seed has reached: ${missed.join('; ')}.`);
 }

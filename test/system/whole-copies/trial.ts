@@ -46,7 +46,7 @@ export interface TrialPlan {
 const TAGS = ['{k}', '{k}', '{a}', '{b}'];
 const STEPS = 120;
 /** A writer's pauses grow, so that a slow machine does not get many more writes than a fast one. */
-const PAUSE_GROWTH_MS = 4;
+const pauseMsAfter = (writes: number): number => writes ** 2 / 3;
 /** No store fits into this quota, because each has one longer value. */
 const CRAMPED_BYTES = 32 * 1024;
 export const AMPLE_BYTES = 64 * 1024 * 1024;
@@ -198,7 +198,7 @@ export class Trial {
     const running = (async () => {
       for (let done = 0; !this.#isClosed && (!isStopped || done < least); done++) {
         await step();
-        await sleep(PAUSE_GROWTH_MS * done);
+        await sleep(pauseMsAfter(done));
       }
     })();
     running.catch(() => {});

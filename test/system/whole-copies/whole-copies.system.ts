@@ -10,7 +10,10 @@
  * - APEX_TEST_MUTANT=NAME inserts a mutant of edits.ts.
  */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { enableCompileCache } from 'node:module';
+import { ROOT } from '../../../sim/cli/core-hash.ts';
+import { mutate } from '../../../sim/mutants/mutant.ts';
 import { systemTest } from '../harness/fixture.ts';
 import { chooseSeed, sized } from '../harness/size.ts';
 import { COPY_MUTANTS, loadEdits } from './edits.ts';
@@ -24,6 +27,13 @@ loadEdits();
 const { demandGenerators, ROUTES, runSeeds } = await import('./seeds.ts');
 
 systemTest('generators: every feature has one', async () => demandGenerators());
+
+systemTest('edits: each mutant fits the sources', async () => {
+  for (const mutant of COPY_MUTANTS) {
+    for (const { file } of mutant.edits)
+      mutate(mutant, file, readFileSync(new URL(file, ROOT), 'utf8'));
+  }
+});
 
 systemTest('property: status 0 means that the copy is whole', async ({ defer }) => {
   defer(closeShells);

@@ -44,7 +44,11 @@ const sizesOf = ({ data, template }: Load): readonly Size[] =>
 
 async function againstValkey(stages: readonly Stage[], load: Load, size: Size, effort: Effort) {
   const measure = async (ms: number): Promise<Row> => {
-    const runs = await measureLoad(stages, load, size, { ...effort, ms });
+    const runs = await measureLoad(stages, load, size, {
+      ...effort,
+      ms,
+      isThorough: ms > effort.ms,
+    });
     const valkey = runs.pop()!;
     return rowOf(
       `${load.name}, ${size.name}`,

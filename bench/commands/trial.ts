@@ -20,6 +20,8 @@ import { cycleOf, requestOf } from './requests.ts';
 export interface Effort {
   readonly ms: number;
   readonly rounds: number;
+  /** The warm-up takes all its slices. Quiet workers may also mean that V8 has not begun to compile. */
+  readonly isThorough?: boolean;
 }
 
 /** A node is warm when V8's workers take less than this share of a slice. They also collect garbage, so that may never be. */
@@ -115,7 +117,7 @@ export async function measureLoad(
   stages: readonly Stage[],
   load: Load,
   size: Size,
-  { ms, rounds }: Effort,
+  { ms, rounds, isThorough }: Effort,
 ): Promise<number[][]> {
   using cleanup = new DisposableStack();
   const waves = new Waves(load, size);
@@ -160,7 +162,7 @@ export async function measureLoad(
       const { sent } = await run(side, () => mainThreadMicrosOf(pid) < end);
       const isCompiled =
         (await idleMicrosOf(pid)).workers - before < WARM.WORKERS_SHARE * 1000 * ms;
-      if (isCompiled || mainThreadMicrosOf(pid) >= limit) return sent;
+      if ((isCompiled && !isThorough) || mainThreadMicrosOf(pid) >= limit) return sent;
     }
   }
 

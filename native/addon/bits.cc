@@ -1,5 +1,5 @@
-// The binding of native/base/bits.h. src/base/bit-kernels.ts describes the functions. Each takes its
-// length from the shorter of its arrays, so none can reach beyond one.
+// The binding of native/base/bits.h. src/core/features/strings/kernels.ts describes the functions.
+// Each takes its length from the shorter of its arrays, so none can reach beyond one.
 #include "base/bits.h"
 
 #include <algorithm>

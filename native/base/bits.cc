@@ -1,5 +1,5 @@
-// The loops use the compiler's vectors of 16 bytes, which are SSE2 on x86-64 and NEON on ARM64. Only
-// counting bits needs more: x86-64 has no such instruction in its baseline.
+// The loops use the compiler's vectors of 16 bytes, which are SSE2 on x86-64 and NEON on ARM64.
+// Only counting bits needs more: x86-64 has no such instruction in its baseline.
 #include "base/bits.h"
 
 #include <algorithm>

@@ -49,6 +49,11 @@ const STEPS = 120;
 const pauseMsAfter = (writes: number): number => writes ** 2 / 3;
 /** No store fits into this quota, because each has one longer value. */
 const CRAMPED_BYTES = 32 * 1024;
+/**
+ * A build may exceed the quota by the index of one document, which has up to 64 KiB here. The margins that
+ * make an equal quota enough are sixteenths of it, so they cover that only from this quota on.
+ */
+const TIGHT_BYTES_MIN = 1024 * 1024;
 export const AMPLE_BYTES = 64 * 1024 * 1024;
 
 export class Trial {
@@ -177,9 +182,9 @@ export class Trial {
     if (search && pen.stream.permille(500)) await addUntaggedIndexes(pen);
     if (!this.isTight) return;
     const { client } = source.site;
-    this.#quotaBytes = source.site.fullestBytes + 16 * 1024;
+    this.#quotaBytes = Math.max(source.site.fullestBytes + 16 * 1024, TIGHT_BYTES_MIN);
     await client.call(['CONFIG', 'SET', 'quota', this.#quotaBytes]);
-    for (let [n, bytes] = [0, 64 * 1024]; bytes >= 256; n++) {
+    for (let [n, bytes] = [0, 256 * 1024]; bytes >= 256; n++) {
       const [reply] = await client.offer([['SET', `{a}filler:${n}`, 'f'.repeat(bytes)]]);
       if (reply instanceof Refused) bytes /= 4;
     }

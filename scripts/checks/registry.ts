@@ -77,7 +77,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'mutants', seconds: [550, 2000], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
   { name: 'scenario-mutants', seconds: [600, 600], run: 'node scripts/scenarios/main.ts', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },
-  // The short size has fixed seeds. The full one has 200 new seeds, and the mutants.
+  // The short size has fixed seeds. The full one has 144 new seeds, and the mutants.
   { name: 'whole-copies', seconds: [40, 620], large: '', hasDeadlines: true },
   { name: 'secured', seconds: [450, 450], list: 'full', hasDeadlines: true },
   { name: 'peer-secret', seconds: [90, 90], list: 'full', hasDeadlines: true },

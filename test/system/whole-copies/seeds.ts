@@ -13,7 +13,9 @@ export const ROUTES = [BACKUP, MOMENT, UNDO, LINES, CSV, RDB, SWITCH_OVER, PROMO
 const ROUND_SEEDS = 2 * ROUTES.length;
 const MIXES: readonly Mix[] = ['all', 'some', 'carried', 'some'];
 /** From this number of seeds on, a run must reach every limit. */
-const THOROUGH_SEEDS = 150;
+export const THOROUGH_SEEDS = 2 * MIXES.length * ROUND_SEEDS;
+/** With all features: a backup, an undo, JSON lines, a promotion, and going back with its switch-over. */
+export const QUICK_SEEDS = [0, 2, 3, 7, 8];
 
 /** The seed's number decides the route and the mix, so that any run of seeds covers them evenly. */
 const planOf = (seed: number): TrialPlan => ({
@@ -84,5 +86,6 @@ export async function runSeeds(seeds: readonly number[]): Promise<void> {
   const failed: number[] = [];
   for (const seed of seeds) if (!(await runSeed(seed, coverage))) failed.push(seed);
   assert(failed.length === 0, `The property fails for these seeds: ${failed.join(', ')}.`);
-  if (seeds.length >= ROUTES.length) demandCoverage(coverage, seeds.length);
+  if (seeds.length >= ROUTES.length || seeds === QUICK_SEEDS)
+    demandCoverage(coverage, seeds.length);
 }

@@ -5,7 +5,8 @@
  * write. The nodes run in this process, and both they and the tools have small limits (edits.ts).
  * A seed repeats its store and its choices, but not the moments at which its writes meet the tools.
  *
- * - APEX_TEST_SEED runs that seed alone. With APEX_TEST_SEEDS=N it is the first of N.
+ * - APEX_TEST_SEED runs that seed alone.
+ * - APEX_TEST_SEEDS=N runs N seeds in a row, from that one or from a new one in the full size.
  * - APEX_TEST_TRACE=1 prints every command of `kv` with its output.
  * - APEX_TEST_MUTANT=NAME inserts a mutant of edits.ts.
  */
@@ -15,7 +16,7 @@ import { enableCompileCache } from 'node:module';
 import { ROOT } from '../../../sim/cli/core-hash.ts';
 import { mutate } from '../../../sim/mutants/mutant.ts';
 import { systemTest } from '../harness/fixture.ts';
-import { chooseSeed, sized } from '../harness/size.ts';
+import { chooseSeed, IS_SHORT, sized } from '../harness/size.ts';
 import { COPY_MUTANTS, loadEdits } from './edits.ts';
 import { closeShells } from './shell.ts';
 
@@ -24,7 +25,9 @@ const { APEX_TEST_SEED, APEX_TEST_SEEDS } = process.env;
 enableCompileCache();
 // The edits must be in place before the product's modules load.
 loadEdits();
-const { demandGenerators, ROUTES, runSeeds } = await import('./seeds.ts');
+const { demandGenerators, QUICK_SEEDS, ROUTES, runSeeds, THOROUGH_SEEDS } = await import(
+  './seeds.ts'
+);
 
 systemTest('generators: every feature has one', async () => demandGenerators());
 
@@ -37,7 +40,8 @@ systemTest('edits: each mutant fits the sources', async () => {
 
 systemTest('property: status 0 means that the copy is whole', async ({ defer }) => {
   defer(closeShells);
-  const length = Number(APEX_TEST_SEEDS || (APEX_TEST_SEED ? 1 : sized(ROUTES.length, 200, 1000)));
+  if (IS_SHORT && !APEX_TEST_SEED && !APEX_TEST_SEEDS) return await runSeeds(QUICK_SEEDS);
+  const length = Number(APEX_TEST_SEEDS || (APEX_TEST_SEED ? 1 : sized(1, THOROUGH_SEEDS, 1000)));
   const first = chooseSeed(0);
   await runSeeds(Array.from({ length }, (_, at) => first + at));
 });

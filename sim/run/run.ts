@@ -193,10 +193,12 @@ class Run {
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
     this.#mixed = new MixedFeatures(this.#scenario);
     this.#cache = new CacheClients(this.#scenario);
+    const queues = new QueueClients(this.#scenario);
     this.#workloads = [
       new HeavyClients(world, this.#scenario.reachable),
       new PubSubClients(this.#scenario),
-      new QueueClients(this.#scenario),
+      queues,
+      new QueueClients(this.#scenario, queues),
       ...(config.isTuned ? [new SettingsClient(this.#scenario)] : []),
       this.#cache,
       this.#mixed,

@@ -5,6 +5,9 @@
  * A consumer leaves by half-closing, and reads on. So it sees every element that its node hands out.
  * If the cluster redelivers their keys, consumers also send the plain pops and the scripts that it holds,
  * and reset their connections.
+ *
+ * The clients of a *pool* behave like idle workers and their producers: they share a node, repeat one
+ * command, and seldom push while nobody waits. So most of their pops travel right behind a push.
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
@@ -25,6 +28,7 @@ import { Caller } from './caller.ts';
 const QUEUE_EVENT = eventKind('queues');
 /** Mean intervals between the steps of these clients. 0: the run has none. */
 const INTERVALS_MS = [0, 30, 100, 250];
+const POOL_INTERVAL_MS = 20;
 const ELEMENTS_MAX = 400;
 const PRODUCERS = 2;
 const CONSUMERS = 5;
@@ -72,6 +76,11 @@ export class QueueClients {
   readonly #redelivers: boolean;
   readonly #pops: readonly string[];
   readonly #database: number;
+  readonly #isPool: boolean;
+  /** The command that a pool's consumers repeat. */
+  #usualPop: string | null = null;
+  /** The node of a pool's clients. */
+  #home: NodeId | undefined;
   readonly #selected = new WeakSet<Caller>();
   #names = 0;
   readonly #producers: (Caller | null)[] = new Array(PRODUCERS).fill(null);
@@ -80,10 +89,15 @@ export class QueueClients {
   #gone: Consumer[] = [];
   #isOver = false;
 
-  constructor(scenario: Scenario) {
+  /** A pool works beside other clients, in the database that those leave free. */
+  constructor(scenario: Scenario, poolBeside?: QueueClients) {
+    const { streams } = scenario.world;
     this.#scenario = scenario;
-    this.#stream = scenario.world.streams.stream('queues');
-    this.#database = scenario.world.streams.stream('queue-database').pick(DATABASES);
+    this.#isPool = poolBeside !== undefined;
+    this.#stream = streams.stream(this.#isPool ? 'queue-pool' : 'queues');
+    this.#database = poolBeside
+      ? DATABASES.find((it) => it !== poolBeside.#database)!
+      : streams.stream('queue-database').pick(DATABASES);
     const { named, featureLevel } = scenario.knobs.settings;
     const hasPrefix = named.redeliverPrefixes.includes(QUEUE_PREFIX);
     const hasDefaults =
@@ -93,7 +107,7 @@ export class QueueClients {
     this.#pops = [...POPS, ...(hasPrefix ? PLAIN_POPS : []), ...(hasDefaults ? JOB_POPS : [])];
   }
 
-  start(meanMs = this.#stream.pick(INTERVALS_MS.slice(Number(this.#redelivers)))): void {
+  start(meanMs = this.#drawInterval()): void {
     const stream = this.#stream;
     recur({ scheduler: this.#scenario.world.scheduler, kind: QUEUE_EVENT, stream, meanMs }, () => {
       if (this.#isOver || this.check.pushed >= ELEMENTS_MAX) return 'over';
@@ -102,6 +116,11 @@ export class QueueClients {
       this.#stepConsumer(stream.below(CONSUMERS));
       return 'again';
     });
+  }
+
+  #drawInterval(): number {
+    if (this.#isPool) return POOL_INTERVAL_MS;
+    return this.#stream.pick(INTERVALS_MS.slice(Number(this.#redelivers)));
   }
 
   end(): void {
@@ -178,11 +197,17 @@ export class QueueClients {
   /** Many clients join a consumer's node, because order and early pops concern the clients of one node. */
   #connect(): { caller: Caller; node: NodeId } {
     const { reachable } = this.#scenario;
-    const shared = this.#stream.permille(600)
-      ? this.#stream.pick(this.#consumers)?.node
-      : undefined;
+    const shared = this.#sharedNode();
     const node = reachable.find((it) => it === shared) ?? this.#stream.pick(reachable);
     return { caller: new Caller(this.#scenario, node, 'queues'), node };
+  }
+
+  #sharedNode(): NodeId | undefined {
+    const stream = this.#stream;
+    if (!this.#isPool) return stream.permille(600) ? stream.pick(this.#consumers)?.node : undefined;
+    if (this.#home === undefined || stream.permille(20))
+      this.#home = stream.pick(this.#scenario.reachable);
+    return stream.permille(900) ? this.#home : undefined;
   }
 
   /** Call it before a command. It selects the database once for each connection. */
@@ -204,18 +229,22 @@ export class QueueClients {
   #push(caller: Caller): void {
     const stream = this.#stream;
     const awaited = stream.pick(this.#consumers)?.open?.words ?? [];
+    if (this.#isPool && awaited.length === 0 && stream.permille(950)) return;
     const key = [A, B, SORTED].find((it) => awaited.includes(it)) ?? stream.pick([A, A, B, SORTED]);
-    const ids = Array.from({ length: stream.pick([1, 1, 3]) }, () => this.check.push());
+    const length = this.#isPool && stream.permille(700) ? 1 : stream.pick([1, 1, 3]);
+    const ids = Array.from({ length }, () => this.check.push());
     const elements = ids.flatMap((id) => (key === SORTED ? [`${id}.5`, `e${id}`] : [`e${id}`]));
     this.#select(caller);
     caller.send([key === SORTED ? 'ZADD' : 'RPUSH', key, ...elements], (reply) => {
       if (isUncertain(reply)) return;
       for (const id of ids) this.check.settle(id, reply.kind === ':' ? 'acknowledged' : 'refused');
-      if (this.check.pushed < ELEMENTS_MAX) this.#goOn(caller, 500, () => this.#push(caller));
+      if (this.check.pushed < ELEMENTS_MAX)
+        this.#goOn(caller, this.#isPool ? 800 : 500, () => this.#push(caller));
     });
     // This makes some leave while their attempt is under way.
     const consumer = stream.pick(this.#consumers);
-    if (!stream.permille(400) || consumer?.open?.words.includes(key) !== true) return;
+    const isLeaving = stream.permille(this.#isPool ? 80 : 400);
+    if (!isLeaving || consumer?.open?.words.includes(key) !== true) return;
     this.#scenario.world.scheduler.after(stream.below(8_000), QUEUE_EVENT, 0, () =>
       this.#leave(consumer),
     );
@@ -248,16 +277,26 @@ export class QueueClients {
       this.#consumers[at] = fresh;
       this.#goOn(fresh.caller, 900, () => this.#pop(fresh));
     } else if (consumer.open !== null) {
+      if (this.#isPool && this.#stream.permille(700)) return;
       if (this.#stream.permille(50)) this.#leave(consumer);
       else if (this.#redelivers && this.#stream.permille(60))
         consumer.caller.connection.close(true);
     } else if (consumer.caller.isIdle && !consumer.isLeaving) this.#pop(consumer);
   }
 
+  #drawPop(): string {
+    const stream = this.#stream;
+    const draw = (pops: readonly string[]) =>
+      stream.pick(pops).replace('timeout', stream.pick(TIMEOUTS));
+    if (!this.#isPool || stream.permille(100)) return draw(this.#pops);
+    if (this.#usualPop === null || stream.permille(30)) this.#usualPop = draw(POPS);
+    return this.#usualPop;
+  }
+
   #pop(consumer: Consumer): void {
     const stream = this.#stream;
     const sentUs = this.#scenario.nowUs();
-    const words = stream.pick(this.#pops).replace('timeout', stream.pick(TIMEOUTS)).split(' ');
+    const words = this.#drawPop().split(' ');
     if (words[0] === 'EVAL') words[1] = TAKE_DUE.source;
     const state = this.#scenario.cluster.node(consumer.node)?.state ?? null;
     consumer.open = { words, state };

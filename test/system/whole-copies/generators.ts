@@ -122,10 +122,14 @@ async function changeLease(pen: Pen): Promise<void> {
 const longText = (words: number, from = 0): string =>
   Array.from({ length: words }, (_, n) => `w${from + n}`).join(' ');
 
+/** The simulator's deadlines of 20 and 300 ms would pass during a reading. Its other numbers are smaller. */
+const changeOfDocument = (stream: Pen['stream']): string[] =>
+  drawKeyChange(stream).map((word) => (word === '20' || word === '300' ? '3600000' : word));
+
 async function fillSearch(pen: Pen): Promise<void> {
   const { stream, store } = pen;
   const long = (n: number): Words => ['HSET', `{a}long:${n}`, 'text', longText(TERMS_MAX - 100, n)];
-  await pen.sendAll(...CREATIONS, ...Array.from({ length: 20 }, () => drawKeyChange(stream)));
+  await pen.sendAll(...CREATIONS, ...Array.from({ length: 20 }, () => changeOfDocument(stream)));
   await pen.sendAll(...[0, 1, 2, 3].map(long), [
     'HSET',
     '{a}huge',
@@ -145,7 +149,7 @@ async function fillSearch(pen: Pen): Promise<void> {
 
 function changeSearch(pen: Pen): Promise<unknown> {
   const { stream } = pen;
-  if (stream.permille(750)) return pen.send(drawKeyChange(stream));
+  if (stream.permille(750)) return pen.send(changeOfDocument(stream));
   if (stream.permille(200)) return pen.sendAll(...[0, 1, 2, 3].map((n) => `DEL {a}long:${n}`));
   const changes = [
     ...CREATIONS,

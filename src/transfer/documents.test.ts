@@ -51,7 +51,7 @@ test('the commands of an append-only file are replayed, also JSON.MSET across gr
   const triples = [...'abcdef'].map((key) => `${key} $ {"n":1}`).join(' ');
   const lines = [`JSON.MSET ${triples}`, 'JSON.NUMINCRBY a $.n 1', 'JSON.DEL f $'];
   writeFileSync(join(node.directory, 'a.aof'), encodeCommands(lines.map((it) => it.split(' '))));
-  expect(await kv(node, 'import a.aof')).toMatchObject({ exit: 0 });
+  expect(await kv(node, 'import a.aof --allow-missing keys')).toMatchObject({ exit: 0 });
   expect(await node.run('JSON.MGET a b e f .n')).toEqual(['2', '1', '1', null]);
 });
 

@@ -18,6 +18,10 @@ import { demandKeys } from '../safety/second-check.ts';
 
 const START_BYTES = 64;
 const DOCUMENT_WORD = 3;
+const UNKNOWN_WRITER =
+  'The files do not tell which server has written them. If it was Redis, nothing is lost';
+
+type Writer = 'redis' | 'valkey' | 'unknown';
 
 /** Whether the replay of a command of Valkey may give another document than Valkey has. */
 const mayDiffer = (change: Change): boolean =>
@@ -63,18 +67,18 @@ export class AofFile {
   }
 
   /** Only a snapshot tells which server has written it. */
-  async isOfValkey(): Promise<boolean> {
-    const start = await this.#content.start(START_BYTES);
-    return this.#snapshot !== null && start.includes('valkey-ver');
+  async writer(): Promise<Writer> {
+    if (this.#snapshot === null) return 'unknown';
+    return (await this.#content.start(START_BYTES)).includes('valkey-ver') ? 'valkey' : 'redis';
   }
 
-  async check(isOfValkey: boolean): Promise<void> {
+  async check(writer: Writer): Promise<void> {
     let doubtful = 0;
     if (this.#snapshot !== null) await this.#checkSnapshot(this.#snapshot);
     const count = (units: Iterable<Unit>): [] => {
       for (const { changes } of units) {
         this.commands += changes.length;
-        if (isOfValkey) doubtful += changes.filter(mayDiffer).length;
+        if (writer !== 'redis') doubtful += changes.filter(mayDiffer).length;
       }
       return [];
     };
@@ -82,7 +86,8 @@ export class AofFile {
     this.length = await this.#feed(stream, 'checking', Number.POSITIVE_INFINITY).catch(placed(0));
     this.end = stream.mark.offset;
     const cause = `${this.path} has ${countText(doubtful, 'JSON command')} whose paths or numbers may mean something else here than in Valkey`;
-    const text = `${cause}. Have Valkey SAVE, and import its dump.rdb`;
+    const doubt = writer === 'valkey' ? '' : `. ${UNKNOWN_WRITER}`;
+    const text = `${cause}. Have the server SAVE, and import its dump.rdb${doubt}`;
     accountOf(this.#progress).miss({ part: 'keys', text, count: doubtful === 0 ? 0 : null });
   }
 

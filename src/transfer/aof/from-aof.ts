@@ -37,10 +37,10 @@ export class AofImport {
   }
 
   async check(skipsCutTail: boolean): Promise<void> {
-    const isOfValkey = (await this.#files[0]?.isOfValkey()) === true;
+    const writer = (await this.#files[0]?.writer()) ?? 'unknown';
     for (const file of this.#files) {
       const refuse = refusing(file.path, 'byte');
-      await file.check(isOfValkey).catch(refuse);
+      await file.check(writer).catch(refuse);
       if (file.end === file.length) continue;
       const isLast = file === this.#files.at(-1);
       if (!isLast || !skipsCutTail) {

@@ -99,6 +99,17 @@ test('a large collection has several lines, and a file that is cut off changes n
   expect(await client.count()).toBe(1);
 });
 
+test('a queue that grows during an export is read at one moment, and is no gap', async () => {
+  await client.call(['RPUSH', 'l', ...numbers]);
+  let result: unknown = null;
+  void kv('export busy.jsonl').then(
+    (it) => (result = it),
+    (error) => (result = error),
+  );
+  while (result === null) await client.call(['LPUSH', 'l', 'job']);
+  expect(result).toMatchObject({ exit: 0 });
+});
+
 test('fields keep their expiry, in a small hash and in a large one', async () => {
   const pairs = numbers.flatMap((number) => [number, 'v'.repeat(200)]);
   await client.callAll([

@@ -192,7 +192,7 @@ export class FileExport {
   }
 
   /** The last line has the expiry, so each part waits for the next. */
-  async #writeLarge({ key, type, length, parts }: LargeKey, write: Write): Promise<void> {
+  async #writeLarge({ key, type, parts }: LargeKey, write: Write): Promise<void> {
     const about = { db: this.#connection.database, key, expiresAt: null };
     let last: Part | null = null;
     let isOpen = false;
@@ -201,14 +201,11 @@ export class FileExport {
     async function* allParts() {
       for (const some of [before, parts, after]) yield* some;
     }
-    // Each of the added parts has one element.
-    let elements = -before.length - after.length;
     try {
       for await (const part of allParts()) {
         if (last !== null) await write(jsonLine({ ...about, part: last, end: 'more' }));
         isOpen = last !== null;
         last = part;
-        if (part.type === 'list') elements += part.elements.length;
         this.#show(` (at the large ${typeName(type)} ${nameOf(key)})`);
       }
     } catch (error) {
@@ -223,10 +220,6 @@ export class FileExport {
     }
     await write(jsonLine({ ...about, part: last, expiresAt: timeOf(expiry), end: 'last' }));
     this.exported++;
-    if (type === 'list' && elements !== length) {
-      const text = `the list ${nameOf(key)} ${CHANGED}; elements may be missing or repeated`;
-      this.#account.miss({ part: 'keys', text });
-    }
   }
 
   #show(detail: string): void {

@@ -15,6 +15,8 @@ export const onFields = (name: string, key: Word, fields: readonly Word[]): Word
   ...fields,
 ];
 
+type Note = (text: string) => void;
+
 export interface KeyedPart {
   readonly key: Uint8Array;
   readonly part: HashPart;
@@ -22,11 +24,11 @@ export interface KeyedPart {
 
 export class FieldTimes {
   readonly #server: Server;
-  readonly #note: (text: string) => void;
+  readonly #note: Note | undefined;
   /** Whether the server answers HPEXPIRETIME, or null if it has not been asked yet. */
   #tells: boolean | null = null;
 
-  constructor(server: Server, note: (text: string) => void) {
+  constructor(server: Server, note?: Note) {
     this.#server = server;
     this.#note = note;
   }
@@ -54,6 +56,7 @@ export class FieldTimes {
   async #probe(key: Uint8Array): Promise<boolean> {
     const [reply] = await this.#server.send([onFields('HPEXPIRETIME', key, [''])]);
     if (codeOf(reply!) !== 'FORBIDDEN') return !isUnknownCommand(reply!);
+    if (this.#note === undefined) throw this.#server.refusalOf('HPEXPIRETIME', reply!);
     this.#note(
       'fields of hashes lose their expiry, if they have one: the user lacks +hpexpiretime',
     );

@@ -27,6 +27,19 @@ test.each<[string, (list: string[]) => unknown]>([
   await expect(read(2 * MIB, change)).rejects.toThrow(KeyChanged);
 });
 
+test('a comparison reads a list once, and in pages that do not stall the server', async () => {
+  const asked: unknown[] = [];
+  const send = async ([words]: readonly (readonly unknown[])[]) => {
+    asked.push(words!.slice(2));
+    return new RespReader().receive(
+      encodeCommands([Array(asked.length === 1 ? 1000 : 1).fill('x')]),
+    );
+  };
+  const server = { send, refusalOf: () => new Error('refused') };
+  await Array.fromAsync(new Pages(server, Buffer.from('k'), 10).of('list', true));
+  expect(asked.join(' ')).toBe('0,999 1000,1999');
+});
+
 test('a list of several pages that stays as it is, is read whole', async () => {
   expect(await read(2 * MIB, () => {})).toBe('0123456789');
 });

@@ -96,10 +96,13 @@ export class Pages {
     this.#count = Math.max(1, Math.min(PAGE_ELEMENTS, Math.floor(PAGE_BYTES / elementBytes)));
   }
 
-  /** Yields the collection's parts. Throws KeyChanged. A scan may return an element twice. */
-  of(type: PagedType): AsyncGenerator<Part> {
+  /**
+   * Yields the collection's parts. Throws KeyChanged. A scan may return an element twice. With `mayTear`,
+   * a list is read once and in small pages, so one that changes may lose or repeat elements.
+   */
+  of(type: PagedType, mayTear = false): AsyncGenerator<Part> {
     if (type === 'stream') return this.#stream();
-    if (type === 'list') return this.#list();
+    if (type === 'list') return mayTear ? this.#listPages() : this.#list();
     const chunked = chunkedTypeNamed(type);
     return chunked === null ? this.#scan(type as keyof typeof SCANS) : this.#chunks(chunked);
   }
@@ -129,8 +132,8 @@ export class Pages {
       for (const element of elements) sum.update(`${element.length} `).update(element);
     };
     let pages = 0;
-    for await (const { elements, isLast } of this.#listPages()) {
-      if (++pages > 1 || !isLast) add(first, elements);
+    for await (const { elements } of this.#listPages()) {
+      if (++pages > 1 || elements.length === this.#count) add(first, elements);
       for (let at = 0; at < elements.length; at += partElements)
         yield { type: 'list', elements: elements.slice(at, at + partElements) };
     }
@@ -139,11 +142,11 @@ export class Pages {
     if (!first.digest().equals(second.digest())) throw new KeyChanged();
   }
 
-  async *#listPages(): AsyncGenerator<{ elements: Uint8Array[]; isLast: boolean }> {
+  async *#listPages(): AsyncGenerator<{ type: 'list'; elements: Uint8Array[] }> {
     for (let at = 0, isLast = false; !isLast; ) {
       const page = await this.#ask(() => ['LRANGE', this.#key, `${at}`, `${at + this.#count - 1}`]);
       isLast = page.items.length < this.#count;
-      yield { elements: valuesOf(page), isLast };
+      yield { type: 'list', elements: valuesOf(page) };
       at += page.items.length;
     }
   }

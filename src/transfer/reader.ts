@@ -75,7 +75,10 @@ export interface ReaderOptions {
   readonly tells: { readonly remaining: boolean; readonly exact: boolean };
   /** Why collections are left out. Without it they are read. */
   readonly whyNoCollections?: string | null;
-  readonly note: (text: string) => void;
+  /** A comparison notices a change by its own means. So it need not stall a server to read a list at one moment. */
+  readonly isForComparison?: boolean;
+  /** Is told if the user may not read the expiry of fields. Without it, that refusal is thrown. */
+  readonly note?: (text: string) => void;
 }
 
 interface Found {
@@ -246,7 +249,7 @@ export class KeyReader {
 
   async *#pagesOf({ key, type, length, bytes }: Found): AsyncGenerator<Part> {
     const pages = new Pages(this.#server, key, bytes / Math.max(1, length));
-    for await (const part of pages.of(type as PagedType)) {
+    for await (const part of pages.of(type as PagedType, this.#options.isForComparison)) {
       if (part.type !== 'hash') yield part;
       else yield* (await this.#fieldTimes.addTo([{ key, part }])).filter(hasFields);
     }

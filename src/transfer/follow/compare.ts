@@ -373,6 +373,7 @@ export function readerOf(connection: ClusterConnection, progress: Progress): Key
     { send: (commands) => connection.send(commands), refusalOf },
     {
       tells: { remaining: false, exact: true },
+      isForComparison: true,
       note: (text) => note(text, text),
     },
   );

@@ -1,6 +1,6 @@
 /** Short forms of keys, which are equal if a client cannot tell the keys apart. */
 
-import { hash } from 'node:crypto';
+import { createHash, type Hash, hash } from 'node:crypto';
 import { chunkedTypeNamed, wholeTypeNamed } from '../../core/apply/data-types.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { KeyChanged } from '../pages.ts';
@@ -114,10 +114,14 @@ function joined(words: readonly Word[]): string {
   return text;
 }
 
-/** Adds up the hashes of a value's items. So their order and their pages do not matter. */
+/**
+ * Adds up the hashes of a value's items, so that their order and their pages do not matter. The items of
+ * a list or a stream have an order, and go into one running hash, which is several times faster.
+ */
 class Sum {
   #sum = 0n;
-  #rank = 0;
+  #sequence: Hash | null = null;
+  #chunks = 0;
 
   add(part: Part): void {
     if (part.type === 'string') this.#item(...withoutCache(part.value));
@@ -125,7 +129,7 @@ class Sum {
       this.#item(wholeTypeNamed(part.type)!.comparable?.(part.value) ?? part.value);
     else if ('chunk' in part) this.#addChunk(part.type, part.chunk);
     else if (part.type === 'stream') this.#addStream(part);
-    else if (part.type === 'list') for (const it of part.elements) this.#item(this.#rank++, it);
+    else if (part.type === 'list') this.#append(part.elements);
     else if (part.type === 'set') for (const member of part.elements) this.#item(member);
     else {
       for (let at = 0; at < part.elements.length; at += 2) {
@@ -137,12 +141,12 @@ class Sum {
   }
 
   end(): string {
-    return this.#sum.toString(36);
+    return this.#sum.toString(36) + (this.#sequence?.digest('base64') ?? '');
   }
 
   #addChunk(type: string, chunk: Uint8Array): void {
     const { head, cells } = chunkedTypeNamed(type)!.contentOf(chunk);
-    if (this.#rank++ === 0) this.#item(head);
+    if (this.#chunks++ === 0) this.#item(head);
     for (const cell of cells) this.#item(cell);
   }
 
@@ -150,8 +154,13 @@ class Sum {
   #addStream({ head, entries, pending }: StreamPart): void {
     if (head !== null) this.#item('last', head.lastId);
     for (const { name, lastId } of head?.groups ?? []) this.#item('group', name, lastId);
-    for (const { id, fields } of entries) this.#item('entry', id, ...fields);
+    this.#append(entries.flatMap(({ id, fields }) => [id, fields.length, ...fields]));
     for (const { id, group, consumer } of pending) this.#item('pending', id, group, consumer);
+  }
+
+  #append(words: readonly Word[]): void {
+    this.#sequence ??= createHash('sha256');
+    this.#sequence.update(joined(words), 'latin1');
   }
 
   #item(...words: readonly Word[]): void {

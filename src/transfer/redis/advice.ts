@@ -14,7 +14,9 @@ export function refusalOf(server: string, command: string, text: string): Transf
   if (text.startsWith('NOAUTH')) return denied(LOG_IN);
   if (text.startsWith('WRONGPASS')) return denied('Check the user and the password.');
   if (/^NOPERM .*\bto run\b/.test(text)) {
-    const right = `+${/'(\w+\|[\w-]+)'/.exec(text)?.[1] ?? command.toLowerCase()}`;
+    const own = `+${/'(\w+\|[\w-]+)'/.exec(text)?.[1] ?? command.toLowerCase()}`;
+    // DBSIZE is the first of many commands that read the keys.
+    const right = command === 'DBSIZE' ? '~* +@read +select' : own;
     return denied(`The user needs the right ${right}: ACL SETUSER name ${right}`);
   }
   if (text.startsWith('NOPERM')) {

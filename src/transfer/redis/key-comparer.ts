@@ -109,9 +109,8 @@ export class KeyComparer implements Comparer {
       this.#signal.throwIfAborted();
       if (isRefused(error)) {
         this.#isRefused = true;
-        const effect =
-          'Until that is mended, a cut-over must compare all keys while the writers wait';
-        this.#warn(error.message, `cannot compare the keys: ${error.message} ${effect}`);
+        const cause = 'cannot compare the keys, so a cut-over must do that while the writers wait';
+        this.#warn(error.message, `${cause}: ${error.message}`);
       } else if (!isPassing(error)) throw error;
       await this.#sleep(isRefused(error) ? RETRY_MS.refusal : RETRY_MS.outage);
     }

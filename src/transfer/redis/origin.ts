@@ -221,7 +221,7 @@ export class RedisOrigin implements Origin {
       const { first, others } = await source.open(this.access.password);
       return {
         databases: [first, ...others],
-        reader: source.reader({ note: () => {} }),
+        reader: source.reader({ isForComparison: true }),
         select: (database) => source.select(database),
         [Symbol.dispose]: () => source.close(),
       };

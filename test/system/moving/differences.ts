@@ -68,10 +68,18 @@ async function refuse(redis: Address, cluster: Cluster): Promise<void> {
   const tooLarge = /größer differs, and cannot be repaired: it does not fit/;
   demandEnd(await move.try('--cut-over'), EXIT.ERROR, tooLarge, /--allow-missing keys/);
 
+  // A repair must not remove an expiry only because the login cannot read it.
+  await move.kill();
+  await ask(redis, 'HSETEX', 'timed', 'EX', '9000', 'FIELDS', '1', 'f', 'v');
+  await ask(redis, 'ACL', 'SETUSER', 'default', '-hpexpiretime');
+  await move.follow();
+  assert.match(move.said, /cannot compare the keys.* needs the right \+hpexpiretime/);
+  assert.doesNotMatch(move.said, /timed differed/);
+
   await move.kill();
   await ask(redis, 'ACL', 'SETUSER', 'default', '-@all', '+psync', '+replconf', '+info');
   await move.follow();
-  assert.match(move.said, /cannot compare the keys: .* needs the right/);
+  assert.match(move.said, /cannot compare the keys.* needs the right ~\* \+@read/);
   demandEnd(await move.try('--cut-over'), EXIT.ERROR, /the keys were not compared/);
   demandEnd(await move.try('--cut-over', '--allow-missing', 'keys'), EXIT.OK, /takes writes/);
 }

@@ -135,12 +135,38 @@ test('an option for text that only Valkey has is refused by its name', async () 
   expect(whyInvalid(declarations[0]!)).toContain('MINSTEMSIZE');
 });
 
+/** RediSearch 2.10 gives these entries. Only an index that is not TEMPORARY has `gc_stats`. */
+const redisInfo = (...stats: string[]): Tree => [
+  ...['index_definition', ['key_type', 'HASH', 'prefixes', ['p:']]],
+  ...['attributes', ['identifier a attribute a-b type TEXT WEIGHT 1 SORTABLE'.split(' ')]],
+  ...stats.flatMap((name) => [name, []]),
+];
+const LASTING = { 'FT.INFO': redisInfo('gc_stats', 'cursor_stats'), 'FT.ALIASLIST': [] };
+
+test.each([
+  ['@a-b:UNION {}', 'PHONETIC dm:en WEIGHT 1 SORTABLE'],
+  [{ error: 'field does not support phonetics' }, 'WEIGHT 1 SORTABLE'],
+])('an attribute for which FT.EXPLAIN answers %j has the options %s', async (reply, options) => {
+  const { declarations, gaps } = await indexesOfRedis(
+    serverWith({ ...LASTING, 'FT.EXPLAIN': reply }),
+  );
+  const words = `FT.CREATE i ON HASH PREFIX 1 p: SCHEMA a AS a-b TEXT ${options}`;
+  expect([declarations, whyInvalid(declarations[0]!), gaps]).toEqual([
+    [words.split(' ')],
+    null,
+    [],
+  ]);
+});
+
 const REFUSED = { error: 'NOPERM this user has no permissions' };
 
 test.each<[Parameters<typeof serverWith>[0], RegExp]>([
   [{ 'FT.SYNDUMP': ['car', ['g']] }, /^the search index i has synonyms/],
   [{ 'FT.SYNDUMP': REFUSED }, /may have synonyms/],
-  [{ 'FT.INFO': REFUSED }, /refused FT.INFO i/],
+  [{ 'FT.INFO': REFUSED }, /refused FT.INFO i.* needs ~\* \+ft._list/],
+  [{ ...LASTING, 'FT.INFO': redisInfo('cursor_stats') }, /^the search index i is TEMPORARY/],
+  [{ ...LASTING, 'FT.EXPLAIN': REFUSED }, /may use PHONETIC/],
+  [{ ...LASTING, 'FT.ALIASLIST': REFUSED }, /may have aliases/],
   [{ 'FT._LIST': REFUSED }, /refused FT._LIST/],
   [{ 'FT._LIST': REFUSED, INFO: 'search_number_of_indexes:0' }, /^$/],
   [{ INFO: 'search_number_of_indexes:2' }, /in other databases/],

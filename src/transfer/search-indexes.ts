@@ -39,11 +39,12 @@ export function whyInvalid(declaration: Declaration): string | null {
 export const declarationsAt = (send: Send): Promise<Declaration[] | null> =>
   converse(listDeclarations(askingBy(send)));
 
-/** Equal for two spellings of one declaration. FT.INFO omits the tuning of HNSW, which changes no result. */
+/** Equal for two spellings of one declaration. Redis hides the tuning of HNSW and the phonetic matcher, which change no result. */
 function meaningOf(declaration: Declaration): string {
   if (isAlias(declaration)) return JSON.stringify(declaration);
   return JSON.stringify(readDefinition(0, declaration.slice(1)), (name, value) => {
     if (['words', 'efRuntime', 'epsilon'].includes(name)) return undefined;
+    if (name === 'phonetic') return value !== null;
     return value instanceof Set ? [...value].sort() : value;
   });
 }

@@ -21,6 +21,12 @@ export function guardedCluster(name: string, state: StoreState): Guarded {
   return { name, exposure: exposureOf(users), users };
 }
 
+/** Tells the same without a snapshot. It needs an admin at the source. */
+export async function visitCluster(reached: Reached, source: Fence): Promise<Guarded> {
+  const needsCertificate = (await sightOfCluster(reached)) === 'certificate';
+  return { name: source.name, exposure: exposureOf(await usersIn(source)), needsCertificate };
+}
+
 /**
  * Closes the standby of a source that has refused the importer, if it refuses strangers too. The
  * source's present users cannot be read, so the standby gets those that it last heard of. The source's

@@ -5,7 +5,7 @@
 
 import { BackupError } from '../../backup/failure.ts';
 import { ClusterImporter } from '../../backup/standby/importer.ts';
-import { protectStandby } from '../../backup/standby/logins.ts';
+import { protectStandby, visitCluster } from '../../backup/standby/logins.ts';
 import { lookoutFor, withImporter } from '../../backup/standby/lookout.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { throwOfSource } from '../../backup/standby/source-flags.ts';
@@ -21,6 +21,7 @@ import { usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
+import { watchOf } from '../../transfer/safety/secured-sources.ts';
 import { namesOf } from '../../transfer/switch-over/advice.ts';
 import { accessOf, unreadAccessOf } from '../options/access-flags.ts';
 import {
@@ -100,7 +101,10 @@ async function runStep(
   if (step === 'check') {
     const source = await Fence.open(from.nodes, from.timeoutMs, from.access).catch(throwOfSource);
     const checked = checkCluster({ source, target: fence }, from.timeoutMs, progress);
-    return reportCheck(await checked.finally(() => source.close()), progress);
+    const logins = watchOf(choices.guard, () => visitCluster(from, source));
+    return await checked
+      .then((obstacles) => reportCheck(obstacles, logins, progress))
+      .finally(() => source.close());
   }
   const origin = await ClusterOrigin.open(from, progress);
   if (step === 'compare') {

@@ -15,7 +15,7 @@ import { ETCD_URL_FORM, parseEtcdUrl, withLoginOf } from '../../transfer/etcd/ur
 import { usage } from '../../transfer/failure.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { follow } from '../../transfer/follow/loop.ts';
-import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
+import { quotaAt } from '../../transfer/quota-advice.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { type SourceWatch, visitEtcd, watchOf } from '../../transfer/safety/secured-sources.ts';
 import { accessOf } from '../options/access-flags.ts';
@@ -43,14 +43,18 @@ export async function fromEtcd(
   let fence: Fence | null = null;
   let guard: CopyGuard | null = null;
   try {
-    if (step === 'check')
-      return reportCheck(await checkEtcd(client, await namedQuota(flags), progress), progress);
+    if (step === 'check' && !flags.isTargetNamed)
+      return await reportCheck(await checkEtcd(client, null, progress), null, progress);
     const access = await accessOf({ ...flags, tls: flags.toTls });
-    fence = await openTarget(flags, access);
     guard = guardOf(flags, access, progress);
     const logins = watchOf(guard, () =>
       visitEtcd(client.name, etcd, handshakesOf(flags, etcd.tls)),
     );
+    if (step === 'check') {
+      const quota = await quotaAt(flags.to, flags.timeout, access);
+      return await reportCheck(await checkEtcd(client, quota, progress), logins, progress);
+    }
+    fence = await openTarget(flags, access);
     fence.source = { name: client.name };
     if (step === null) return await copy(client, fence, logins, progress);
     if (step === 'compare')
@@ -71,12 +75,6 @@ export async function fromEtcd(
     guard?.close();
     await fence?.close();
   }
-}
-
-async function namedQuota(flags: ImportFlags): Promise<KnownQuota> {
-  if (!flags.isTargetNamed) return null;
-  const access = await accessOf({ ...flags, tls: flags.toTls });
-  return await quotaAt(flags.to, flags.timeout, access);
 }
 
 function etcdAccessOf(text: string, flags: ImportFlags): EtcdAccess {

@@ -11,7 +11,13 @@ import { countText, type Progress } from '../../terminal/progress.ts';
 import { accountOf } from '../../transfer/account.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { EtcdWriter } from '../../transfer/etcd/target.ts';
-import { demandWhole, TransferFailure, usage } from '../../transfer/failure.ts';
+import {
+  demandWhole,
+  isPassing,
+  isRefused,
+  TransferFailure,
+  usage,
+} from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
@@ -20,9 +26,10 @@ import type { Unsealed } from '../../transfer/follow/origin.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { quotaAt } from '../../transfer/quota-advice.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
-import { demandMovable, followRedis } from '../../transfer/redis/importer.ts';
+import { followRedis } from '../../transfer/redis/importer.ts';
 import { mayHaveWritten } from '../../transfer/redis/later-writes.ts';
 import { isOfRedis, type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
+import { demandMovable } from '../../transfer/redis/prerequisites.ts';
 import {
   CopyExposed,
   CopyGuard,
@@ -175,7 +182,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
       const target = flags.isTargetNamed ? await quotaAt(to, redis.timeoutMs, access) : null;
       const check = new RedisCheck(origin, target, progress);
       await check.run();
-      return reportCheck(check.obstacles, progress);
+      return await reportCheck(check.obstacles, target === null ? null : logins, progress);
     }
     await connection.open('--to');
     if (step !== 'compare') connection.close();
@@ -204,7 +211,16 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   }
 }
 
-export function reportCheck(obstacles: number, progress: Progress): number {
+/** Ends a check that has found so many obstacles. `logins` is null if the user has named no cluster. */
+export async function reportCheck(found: number, logins: SourceWatch | null, progress: Progress) {
+  const unknown = (error: unknown): null => {
+    if (!isPassing(error) && !isRefused(error)) throw error;
+    progress.print(`${'unknown'.padEnd(10)}whether the copy would be more open than its source`);
+    return null;
+  };
+  const openCopy = (await logins?.obstacle().catch(unknown)) ?? null;
+  if (openCopy !== null) progress.print(`${'refused'.padEnd(10)}${openCopy}`);
+  const obstacles = found + Number(openCopy !== null);
   if (obstacles > 0) progress.say(`${countText(obstacles, 'thing')} cannot move`);
   demandWhole(progress, 'Nothing was copied.');
   if (obstacles === 0) progress.say('all keys can move');

@@ -1,5 +1,5 @@
-/** A move says early that its target lacks room, and its advice works. A node stands in for Redis. */
-import { expect, test } from 'vitest';
+/** A move says early what it would refuse in its target, and its advice works. A node stands in for Redis. */
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
@@ -48,6 +48,34 @@ test.each(['redis', 'apex'])(
     // Each group learns of a new limit a little after the command's reply.
     const copy = () => run(`redis://${source.hostPort}`, target);
     await expect.poll(copy, { timeout: 60_000 }).toMatchObject({ status: 0 });
+  },
+);
+
+test('the check counts search indexes, which may need more room than their keys', async () => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ quotaBytes: 2 * MIB })];
+  const words = Array.from({ length: 1000 }, (_, at) => `w${at}`).join();
+  await send(source, 'FT.CREATE i SCHEMA t TAG');
+  for (let key = 0; key < 60; key++) await send(source, `HSET ${key} t ${words}`);
+  const url = `redis://${source.hostPort}`;
+  const { status, text } = await run(url, target, '--check');
+  expect([status, text]).toEqual([1, expect.stringMatching(/^refused .* its keys count/m)]);
+  await followAdvice(target, text);
+  expect(await run(url, target)).toMatchObject({ status: 0 });
+});
+
+test.each(['redis://ops:crocus@', 'etcd://ops:crocus@', 'apex://ops@'])(
+  'the check of %s says that an open target would be refused',
+  async (start) => {
+    const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
+    vi.stubEnv('APEX_SOURCE_PASSWORD', 'crocus');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await source.run('ACL SETUSER ops on >crocus ~* &* +@all', 'ACL SETUSER default off');
+    const url = start + source.hostPort;
+    expect(await run(url, target, '--check')).toMatchObject({
+      status: 1,
+      text: expect.stringMatching(/^refused .* everybody could read the copy/m),
+    });
+    expect((await run(url, target, '--check', '--allow-open-copy')).text).not.toMatch(/^refused/m);
   },
 );
 

@@ -9,6 +9,7 @@ import type { SourcePart } from '../../core/features/gap.ts';
 import {
   declarationText,
   fitsRing,
+  isAlias,
   SPANS_GROUPS,
 } from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
@@ -24,6 +25,7 @@ import { accountOf } from '../account.ts';
 import { EVICTS_AT_QUOTA, limitsForRedis, SETTINGS_OF_REDIS } from '../carried-settings.ts';
 import { TransferFailure } from '../failure.ts';
 import { isModuleType, SKIP_ADVICE } from '../follow/module-data.ts';
+import { groupFor } from '../follow/search-commands.ts';
 import { partOfType } from '../listed-gaps.ts';
 import { KeyChanged } from '../pages.ts';
 import { type Part, whyAltered, whyTooLarge } from '../parts.ts';
@@ -32,7 +34,7 @@ import { type Batch, CHANGED } from '../reader.ts';
 import { excessCauseOf, memoryIn } from '../safety/eviction.ts';
 import { sendingTo, whyInvalid } from '../search-indexes.ts';
 import { isStockUser, listedUserOf } from './acl-rules.ts';
-import { indexesOfRedis } from './index-definitions.ts';
+import { indexBytesOf, indexesOfRedis } from './index-definitions.ts';
 import type { RedisOrigin } from './origin.ts';
 import { QuotaEstimate } from './quota-estimate.ts';
 import { psyncRefusalOf } from './replica-link.ts';
@@ -42,9 +44,9 @@ import { type Info, infoIn } from './survey.ts';
 const MIB = 1024 * 1024;
 const BACKLOG_BYTES_WANTED = 64 * MIB;
 const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
-/** Only operators and other servers send these commands. */
+/** Only operators, other servers and the import itself send these commands. */
 const OF_OPERATORS =
-  /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|_ft\..*|ft\.(_.*|aliaslist)|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
+  /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|_ft\..*|ft\.(_.*|aliaslist|config|explain|syndump)|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
 /** The modules that are built into Redis and Valkey, or whose keys and commands a cluster has. */
 const BUILT_IN_MODULES = ['lua', 'vectorset', ...TYPES_IN_REDIS.flatMap(({ modules }) => modules)];
 
@@ -56,6 +58,8 @@ export class RedisCheck {
   readonly #types = new Map<string, { keys: number; bytes: number }>();
   /** The report's lines, by topic. The masters of a Redis Cluster mostly say the same. */
   readonly #lines = new Map<string, Set<string>>();
+  /** What each search index would count, by its name. Every master of a Redis Cluster lists them all. */
+  readonly #indexBytes = new Map<string, number>();
   #expiring = 0;
   #whyNoMasters: string | null = null;
   /** The summed maxmemory of the masters, and the policy of the first that evicts. A cluster has one limit for all keys. */
@@ -182,6 +186,10 @@ export class RedisCheck {
       if (fault === null)
         this.#add('moves', `${declarationText(it, printable)}, but not in an RDB file`);
       else this.#add('stays', `${declarationText(it, printable)}: ${fault}`, SEARCH_DECLARATIONS);
+      if (fault !== null || isAlias(it) || this.#indexBytes.has(it[1]!)) continue;
+      const bytes = await indexBytesOf(sendingTo(source), it);
+      this.#indexBytes.set(it[1]!, bytes);
+      this.#groupBytes[groupFor(this.#ring, it)]! += bytes;
     }
     for (const gap of gaps) this.#add('stays', gap, SEARCH_DECLARATIONS);
     return declarations.length > 0;
@@ -349,7 +357,9 @@ export class RedisCheck {
       );
     }
     if (this.#expiring > 0) this.#add('moves', `the expiry of ${countText(this.#expiring, 'key')}`);
-    const bytes = types.reduce((sum, [, type]) => sum + type.bytes, 0);
+    const indexBytes = this.#indexBytes.values().reduce((sum, it) => sum + it, 0);
+    if (indexBytes > 0) this.#add('moves', `search indexes of about ${sizeText(indexBytes)}`);
+    const bytes = types.reduce((sum, [, type]) => sum + type.bytes, indexBytes);
     // The fullest group decides, because all have the same quota and, but for the home group, the same share.
     const groups = dataGroupCount(this.#ring.groups);
     const state = stateOf(target);

@@ -44,12 +44,12 @@ import { guardDeletion } from '../safety/guard.ts';
 import { demandKeys } from '../safety/second-check.ts';
 import type { SourceWatch } from '../safety/secured-sources.ts';
 import { sendingTo } from '../search-indexes.ts';
-import { aheadMs, clockByTime } from './clocks.ts';
 import { indexesOfRedis, type RedisIndexes, reportIndexGaps } from './index-definitions.ts';
 import { KeyComparer } from './key-comparer.ts';
 import { withExactTimes } from './old-expiry.ts';
 import type { Master, RedisOrigin } from './origin.ts';
-import { LinkLost, psyncRefusalOf, ReplicaLink } from './replica-link.ts';
+import { checkSource, demandMovable } from './prerequisites.ts';
+import { LinkLost, ReplicaLink } from './replica-link.ts';
 import { withWholeDocuments } from './rewrites.ts';
 
 const RETRY_MS = 250;
@@ -94,23 +94,6 @@ export async function followRedis(following: Following, progress: Progress) {
     },
   };
   await follow(feed, fence, progress, logins);
-}
-
-/** Checks PSYNC and the two sides' clocks, before the cluster is closed to writers. */
-async function checkSource(origin: RedisOrigin, fence: Fence, progress: Progress): Promise<void> {
-  const address = await origin.entry();
-  const refusal = await origin.using(address, psyncRefusalOf);
-  if (refusal !== null) throw refusal;
-  const redis = await origin.using(address, (source) => clockByTime((it) => source.send(it)));
-  const sentAt = performance.now();
-  const { time } = await fence.status(0);
-  const cluster = { lowMs: time - performance.now(), highMs: time - sentAt };
-  const ms = redis === null ? 0 : aheadMs({ cluster, redis });
-  if (ms === 0) return;
-  const effect = `after the cut-over, keys expire that much ${ms > 0 ? 'earlier' : 'later'}`;
-  progress.say(
-    `note: the two sides' clocks differ by ${Math.round(Math.abs(ms) / 1000)} s; ${effect}`,
-  );
 }
 
 interface Terms extends Omit<Occasion, 'isFirst'>, Pick<Following, 'isForced'> {
@@ -405,21 +388,4 @@ function throwFault(error: unknown): never {
     EXIT.ERROR,
     `cannot follow Redis at ${place}: ${error.message}.${advice}`,
   );
-}
-
-/**
- * Throws if Redis has or may have masters or search indexes that the cluster would lack. The start of a
- * move and its cut-over both ask this. `effect` is a sentence on what a refusal means.
- */
-export async function demandMovable(
-  origin: RedisOrigin,
-  fence: Fence,
-  progress: Progress,
-  effect: string,
-): Promise<void> {
-  const [master] = await origin.settledMasters();
-  const indexes = await origin.using(master!.address, (redis) => indexesOfRedis(sendingTo(redis)));
-  for (const words of indexes.declarations) groupFor(fence.ring, words);
-  reportIndexGaps(indexes, progress);
-  demandWhole(progress, effect);
 }

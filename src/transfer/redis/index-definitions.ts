@@ -60,6 +60,11 @@ const FLAGS = ['CASESENSITIVE', 'WITHSUFFIXTRIE', 'NOSTEM', 'SORTABLE', 'UNF'];
 
 const HEAD_WORDS = 6;
 
+const RIGHTS = '+ft._list +ft.info +ft.explain +ft.syndump +ft.aliaslist';
+
+/** What an index counts towards the quota, beside its vectors (docs/develop/search.md). */
+const INDEX_BYTES = { DOCUMENT: 90, RECORD: 50 };
+
 /** Reads those of the selected database. */
 export async function indexesOfRedis(send: Send): Promise<RedisIndexes> {
   const found = { declarations: [] as Declaration[], gaps: [] as string[], areOfDatabase: false };
@@ -83,17 +88,28 @@ export async function indexesOfRedis(send: Send): Promise<RedisIndexes> {
       found.gaps.push(`Redis refused FT.INFO ${printable(bytes)}: ${errorIn(info)}`);
       continue;
     }
-    found.declarations.push(declarationOf(name, info));
-    const isValkey = entriesIn(info).has('state');
+    const [entries, subject] = [entriesIn(info), `the search index ${printable(bytes)}`];
+    const isValkey = entries.has('state');
     found.areOfDatabase = isValkey;
+    const attributes = entries.get('attributes')?.items.map(asInRedis) ?? [];
+    const refusal = isValkey ? null : await addPhonetics(send, bytes, attributes);
+    if (refusal !== null)
+      found.gaps.push(`${subject} may use PHONETIC. Redis refused FT.EXPLAIN: ${errorIn(refusal)}`);
+    found.declarations.push(declarationOf(name, entries, attributes));
+    // FT.INFO does not show TEMPORARY. But Redis collects no garbage in such an index.
+    if (entries.has('cursor_stats') && !entries.has('gc_stats'))
+      found.gaps.push(`${subject} is TEMPORARY, unless Redis has NOGC. Its copy never expires`);
     const aliases = await send(['FT.ALIASLIST', bytes]);
     const synonyms = await send(['FT.SYNDUMP', bytes]);
     for (const alias of textsIn(aliases).sort())
       found.declarations.push(['FT.ALIASADD', alias, name]);
     // Redis had aliases before it could list them. Valkey has neither aliases nor synonyms.
-    if (aliases.kind === '-' && !isValkey && !found.gaps.includes(NO_ALIASES))
+    if (codeOf(aliases) === 'FORBIDDEN')
+      found.gaps.push(
+        `${subject} may have aliases. Redis refused FT.ALIASLIST: ${errorIn(aliases)}`,
+      );
+    else if (aliases.kind === '-' && !isValkey && !found.gaps.includes(NO_ALIASES))
       found.gaps.push(NO_ALIASES);
-    const subject = `the search index ${printable(bytes)}`;
     if (synonyms.items.length > 0)
       found.gaps.push(`${subject} has synonyms, which a cluster cannot hold`);
     else if (synonyms.kind === '-' && codeOf(synonyms) !== 'UNKNOWN_COMMAND')
@@ -104,12 +120,44 @@ export async function indexesOfRedis(send: Send): Promise<RedisIndexes> {
   return found;
 }
 
+/**
+ * FT.INFO does not show PHONETIC either. But Redis accepts `$phonetic` only in a query on such an attribute,
+ * and treats all matchers alike. Returns the reply if Redis has refused to tell.
+ */
+async function addPhonetics(send: Send, index: Uint8Array, attributes: readonly string[][]) {
+  for (const words of attributes) {
+    const [, , , name = '', , type] = words;
+    if (type !== 'TEXT' || words.includes('PHONETIC', HEAD_WORDS)) continue;
+    const query = `@${name.replace(/[^\w\x80-\xff]/g, '\\$&')}:(apexkv)=>{$phonetic:true}`;
+    const reply = await send(['FT.EXPLAIN', index, latin1Bytes(query)]);
+    if (reply.kind !== '-') words.splice(HEAD_WORDS, 0, 'PHONETIC', 'dm:en');
+    else if (codeOf(reply) !== 'UNKNOWN_COMMAND' && !textOf(reply)!.includes('support phonetics'))
+      return reply;
+  }
+  return null;
+}
+
+/** Estimates what the index would count in a cluster, from the numbers of its documents and terms. */
+export async function indexBytesOf(send: Send, declaration: Declaration): Promise<number> {
+  const info = entriesIn(await send(['FT.INFO', latin1Bytes(declaration[1]!)]));
+  const numberAt = (entry: string): number =>
+    (info.has(entry) && Number(textOf(info.get(entry)!))) || 0;
+  let documentBytes = INDEX_BYTES.DOCUMENT;
+  for (const options of declaration.join(' ').split(' VECTOR ').slice(1)) {
+    const [bits, dimensions] = [/ TYPE \D+(\d+)/, / DIM (\d+)/].map((it) => it.exec(options)?.[1]);
+    documentBytes += (Number(bits) / 8) * Number(dimensions) || 0;
+  }
+  return numberAt('num_docs') * documentBytes + numberAt('num_records') * INDEX_BYTES.RECORD;
+}
+
 export function reportIndexGaps({ gaps }: RedisIndexes, progress: Progress): void {
   for (const text of gaps)
     accountOf(progress).miss({ part: SEARCH_DECLARATIONS, text, count: null });
 }
 
-const errorIn = (reply: RespReply): string => escapeControls(textOf(reply)!);
+const errorIn = (reply: RespReply): string =>
+  escapeControls(textOf(reply)!) +
+  (codeOf(reply) === 'FORBIDDEN' ? `. The user needs ~* ${RIGHTS}` : '');
 
 const textsIn = (reply: RespReply | undefined): string[] =>
   reply?.items.map((item) => textOf(item) ?? '') ?? [];
@@ -123,9 +171,12 @@ function entriesIn(reply: RespReply | undefined): Map<string, RespReply> {
 
 const counted = (words: readonly string[]): string[] => [`${words.length}`, ...words];
 
-/** `reply` is that of FT.INFO in RESP2. */
-function declarationOf(name: string, reply: RespReply): Declaration {
-  const info = entriesIn(reply);
+/** `info` is the reply to FT.INFO in RESP2. */
+function declarationOf(
+  name: string,
+  info: ReadonlyMap<string, RespReply>,
+  attributes: readonly string[][],
+): Declaration {
   const rule = entriesIn(info.get('index_definition'));
   const textAt = (entry: string): string => (rule.has(entry) && textOf(rule.get(entry)!)) || '';
   const words = ['FT.CREATE', name];
@@ -141,8 +192,7 @@ function declarationOf(name: string, reply: RespReply): Declaration {
   }
   const stopWords = info.get('stopwords_list') ?? info.get('stop_words');
   if (stopWords !== undefined) words.push('STOPWORDS', ...counted(textsIn(stopWords).sort()));
-  const attributes = info.get('attributes')?.items ?? [];
-  return [...words, 'SCHEMA', ...attributes.flatMap((it) => attributeWords(asInRedis(it)))];
+  return [...words, 'SCHEMA', ...attributes.flatMap(attributeWords)];
 }
 
 /** Returns an attribute's words as Redis reports them. Valkey adds figures, and nests a vector's options. */

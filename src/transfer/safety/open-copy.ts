@@ -116,6 +116,13 @@ export class CopyGuard {
     throw new TransferFailure(EXIT.NOT_AUTHORISED, message);
   }
 
+  /** Returns why `admit` would stop the command, or null. It changes nothing. */
+  async obstacleTo(source: Guarded): Promise<string | null> {
+    if (!(await this.isMoreOpenThan(source))) return null;
+    const mayClose = ['nothing', 'copy'].includes(await this.#holding(source.name));
+    return mayClose && (await this.hasLogin()) ? null : this.refusal(source).message;
+  }
+
   /** Acts as `admit` if the target follows this source, and otherwise does nothing. */
   async protectCopy(source: Guarded, hasBegun = false): Promise<void> {
     if (!(await this.isMoreOpenThan(source))) return;

@@ -74,6 +74,8 @@ export function visitEtcd(name: string, etcd: EtcdAccess, handshakes: Handshakes
 
 /** What a step of a move asks about its source's logins. */
 export interface SourceWatch {
+  /** Returns why `admit` would refuse, or null. It changes nothing. */
+  obstacle(): Promise<string | null>;
   /** Call it once the source has admitted the tool, and before the first key. It throws to refuse. */
   admit(): Promise<void>;
   /**
@@ -85,6 +87,7 @@ export interface SourceWatch {
 
 export function watchOf(guard: CopyGuard, visit: () => Promise<Guarded>): SourceWatch {
   return {
+    obstacle: async () => (guard.isSettled ? null : await guard.obstacleTo(await visit())),
     async admit() {
       if (!guard.isSettled) await guard.admit(await visit());
     },

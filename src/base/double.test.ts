@@ -98,3 +98,20 @@ test('the digits without big integers are those of Grisu2, and most numbers have
   expect(clear.filter((size) => textOf(clearDigits, size) !== textOf(grisu2, size))).toEqual([]);
   expect(clear.length).toBeGreaterThan(0.9 * numbers.length);
 });
+
+test('the neighbours of a short decimal keep their own digits', () => {
+  const bits = new BigInt64Array(1);
+  const double = new Float64Array(bits.buffer);
+  const decimals = [10, 100, 1000].flatMap((ten) =>
+    Array.from({ length: 1000 }, (_, n) => (n + 1) / ten),
+  );
+  const neighbours = [-1n, 1n].flatMap((step) =>
+    decimals.map((decimal) => {
+      double[0] = decimal;
+      bits[0]! += step;
+      return double[0];
+    }),
+  );
+  expect(neighbours.filter((value) => Number(formatDouble(value)) !== value)).toEqual([]);
+  expect(formatDouble(0.06999999999999999)).toBe('0.06999999999999999');
+});

@@ -153,7 +153,8 @@ export function clearDigits(size: number): Decimal | null {
     const product = size * ten;
     const error =
       high * tenHigh - product + high * (ten - tenHigh) + low * tenHigh + low * (ten - tenHigh);
-    const whole = Math.floor(product);
+    // Next to a whole number `rest` must be near 0. Near 1, it would lose the digits that decide.
+    const whole = Math.round(product);
     const rest = product - whole + error;
     const more = Math.floor(rest + 0.5);
     const distance = Math.abs(rest - more);

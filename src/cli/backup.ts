@@ -204,7 +204,7 @@ const follow: Action = async (command, flags, progress) => {
   const kept = follower.writer.keepMs;
   progress.say(
     kept === undefined
-      ? 'warning: the archive reaches back more than 7d, and names no retention. Nothing is pruned until you give --keep'
+      ? 'warning: the archive names no retention, so it grows until one run gives it, as with --keep 7d'
       : `keeping ${exactDurationText(kept)}`,
   );
   if (place.recipients !== undefined) {

@@ -24,15 +24,18 @@ const HOUR_MS = 3_600_000;
 const USUAL_KEEP_MS = 168 * HOUR_MS;
 
 /**
- * The head of an earlier release has no retention. If the default would have pruned a snapshot that
- * the archive still has, somebody has asked for a longer one.
+ * The head of an earlier release has no retention. Such an archive gets the default only if it looks as
+ * the default leaves it, with one snapshot from before that time. A younger one may be meant to grow.
  */
 function retentionOf(archive: Archive): number | undefined {
   if (archive.head?.keepMs !== undefined) return archive.head.keepMs;
   const names = [...archive.fulls, ...archive.unreadable].map(({ name }) => name);
-  const limit = endOf(archive) - USUAL_KEEP_MS - HOUR_MS;
-  const old = names.filter((name) => isBaseName(name) && timeInName(name)! < limit);
-  return old.length > 1 ? undefined : USUAL_KEEP_MS;
+  const ages = names.filter(isBaseName).map((name) => endOf(archive) - timeInName(name)!);
+  const countOver = (ms: number): number => ages.filter((age) => age >= ms).length;
+  const isNew = archive.head === null && ages.length === 0;
+  // Pruning takes a while, so a second snapshot may have passed the limit lately.
+  const isPruned = countOver(USUAL_KEEP_MS) > 0 && countOver(USUAL_KEEP_MS + HOUR_MS) < 2;
+  return isNew || isPruned ? USUAL_KEEP_MS : undefined;
 }
 
 export async function startOf(

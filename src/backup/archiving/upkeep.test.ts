@@ -240,12 +240,13 @@ test('a run without --keep prunes by the retention of the archive, and one with 
 });
 
 test.each([
-  [3, 168 * HOUR_MS],
-  [20, undefined],
+  [3, 1e12, undefined],
+  [20, 1e12, undefined],
+  [20, 168 * HOUR_MS, 168 * HOUR_MS],
 ])(
-  'an archive of an earlier release that reaches back %i days gets the retention %s',
-  async (days, keepMs) => {
-    const daily = { intervalMs: 24 * HOUR_MS, snapshotEveryMs: 24 * HOUR_MS, keepMs: 1e12 };
+  'an archive of an earlier release that has run for %i days with --keep %i gets the retention %s',
+  async (days, given, keepMs) => {
+    const daily = { intervalMs: 24 * HOUR_MS, snapshotEveryMs: 24 * HOUR_MS, keepMs: given };
     const { place, cluster, run } = await open(daily);
     await run(days);
     const head = { ...(await archiveIn(place)).head!, keepMs: undefined };
@@ -259,6 +260,6 @@ test.each([
       await archiver.tick();
     }
     expect((await archiveIn(place)).head!.keepMs).toBe(keepMs);
-    expect(bases()).toEqual(expect.arrayContaining(before));
+    expect(bases().includes(before[0]!)).toBe(keepMs === undefined);
   },
 );

@@ -12,7 +12,9 @@ import { FOLLOW_RECORD } from '../core/features/follow/phases.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { CatalogScan } from './catalog-scan.ts';
+import { manifestFile } from './file.ts';
 import { writeFull } from './full.ts';
+import { headName } from './manifest.ts';
 import { Folder } from './places/folder.ts';
 import { replicaAt } from './replica.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
@@ -231,4 +233,17 @@ test("an archive protects the Redis keys while a move fills etcd's", async () =>
   await until(() => archiver.follower.writer.base!.manifest.incomplete === undefined);
   await archiver.stop();
   expect(await restore()).toEqual(saying(0, /restored 2 keys/));
+});
+
+test('the latest state of an archive whose cluster has gone back needs a flag', async () => {
+  const [node, target] = [await LoneNode.boot(), await LoneNode.boot()];
+  const path = join(node.directory, 'archive');
+  const place = new Folder(path);
+  await node.run('SET a 1');
+  await (await node.follow(place)).stop();
+  const head = (await archiveIn(place)).head!;
+  await place.write(headName(head.cluster), manifestFile({ ...head, hasDiverged: true }));
+  const words = ['restore', path, ...at(target)];
+  expect(await kv(...words)).toEqual(saying(1, /went back.*Nothing was written.*latest-writes/s));
+  expect(await kv(...words, '--allow-missing=latest-writes')).toEqual(saying(0, /restored 1 key/));
 });

@@ -8,6 +8,7 @@ import { useOf } from '../runtime/disk/data-directory.ts';
 import { countText, Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import { timeText } from '../terminal/time.ts';
+import { accountOf } from '../transfer/account.ts';
 import { ALLOW_FLAG } from '../transfer/safety/complete-source.ts';
 import {
   type Directory,
@@ -88,9 +89,12 @@ export async function recover(
   if (hasOldUsers) progress.say(OLD_USERS);
   if (unsureGroups.length > 0) {
     const cause = `most voters of ${listText('group', unsureGroups)} have no intact log here`;
-    progress.say(
-      `note: ${cause}. If their directories exist, name them too: they may have later writes`,
-    );
+    accountOf(progress).miss({
+      part: 'latest writes',
+      text: `${cause}. If their directories exist, name them too: they may have later writes`,
+      count: null,
+      isAccepted: allowsIncomplete,
+    });
   }
   progress.print(`writes after ${timeText(Math.min(...times))} may be missing`);
   if (Math.min(...times) < Math.max(...times)) progress.say(idleGroupNote(times));

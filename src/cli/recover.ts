@@ -14,6 +14,8 @@ import { attempt } from '../base/attempt.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import type { Moment } from '../terminal/time.ts';
+import { accountOf } from '../transfer/account.ts';
+import { demandWhole } from '../transfer/failure.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
 import {
   encryptToOption,
@@ -28,8 +30,9 @@ import {
   withPlaceFlags,
   writtenText,
 } from './backup/flags.ts';
+import { type MissingFlags, missingOption } from './options/missing-flag.ts';
 
-interface Flags extends PlaceFlags, EntryFlags {
+interface Flags extends PlaceFlags, EntryFlags, MissingFlags {
   readonly at?: Moment;
   readonly to?: string;
   readonly force?: true;
@@ -52,6 +55,7 @@ export function register(program: Command): void {
     .addOption(plainOption())
     .option('--force', 'replace the backup file if it exists')
     .addOption(incompleteOption('write the backup although it is known to lack keys or writes'))
+    .addOption(missingOption())
     .option(
       '--at <time>',
       'leave out the writes after this time, such as "2026-03-01 14:03:05"',
@@ -63,6 +67,8 @@ export function register(program: Command): void {
 }
 
 async function run(paths: string[], flags: Flags, progress: Progress): Promise<void> {
+  // A run that only reports makes no copy, so it has no gap.
+  accountOf(progress).allow(flags.to === undefined ? ['latest writes'] : flags.allowMissing);
   const location = flags.to === undefined ? null : await locate(flags.to, flags);
   const folder = `${realPath(location?.place.pathOf('') ?? '/')}/`;
   const inside = paths.flatMap(directoriesIn).find((it) => folder.startsWith(`${realPath(it)}/`));
@@ -88,6 +94,7 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
   if (location !== null && flags.allowPlain) await removeOutline(location);
   if (result === null) progress.say('nothing was written; name a place with --to');
   else progress.print(escapeControls(writtenText(result.place.pathOf(result.name), result)));
+  demandWhole(progress, 'The file has all that these directories have, and can be restored.');
 }
 
 /** The absolute path without symbolic links. Its last folders need not exist yet. */

@@ -356,17 +356,24 @@ async function planOf(
   if (flags.before !== undefined && flags.etcd) return planOfEtcdRevisions(archive);
   if (flags.before !== undefined) return planBefore(archive, flags.before);
   const plan = ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
-  for (const note of notesOn(plan, ms === null)) progress.say(`note: ${note}`);
+  if (ms === null) {
+    for (const note of notesOn(plan)) progress.say(`note: ${note}`);
+    // Every group of the plan may come from a later backup of the cluster's new history.
+    const isOfLog = plan.groups.some(({ bases }) => bases[0]!.manifest.origin === 'follow');
+    if (archive.head?.hasDiverged && isOfLog) {
+      accountOf(progress).miss({ part: 'latest writes', text: DIVERGED_TEXT, count: null });
+      demandWhole(progress, 'Nothing was written.');
+    }
+  }
   for (const { name } of archive.unreadable.filter(isCold)) {
     progress.say(`note: passing over ${archive.place.pathOf(name)}, which is in cold storage`);
   }
   return plan;
 }
 
-/** Says where the latest state comes from, if the place leaves a choice or lacks later writes. */
-function notesOn({ archive, groups }: Plan, isLatest: boolean): string[] {
-  if (!isLatest) return [];
-  const notes = archive.head?.hasDiverged ? [DIVERGED_TEXT] : [];
+/** Says where the latest state comes from, if the place leaves a choice. */
+function notesOn({ archive, groups }: Plan): string[] {
+  const notes: string[] = [];
   if (archive.head === null && archive.fulls.length === 1) return notes;
   for (const full of archive.fulls.filter(({ manifest }) => manifest.origin === 'recover')) {
     const taken = groups.filter(({ bases }) => bases.includes(full)).map(({ group }) => group);
@@ -416,7 +423,6 @@ const tooLongText = ({ tooLong }: WholeReport | MatchReport): string =>
 function reportMatch(report: MatchReport, flags: Flags, progress: Progress): void {
   const { dryRun, at, before, etcd } = flags;
   const { restored, overwritten, equal, conflict, expired, leased } = report;
-  if (leased > 0) progress.say(leasedText(leased));
   const [verb, other] = dryRun ? ['would restore', 'overwrite'] : ['restored', 'overwrote'];
   const left = `${equal} equal, ${conflict} in conflict, ${expired} expired${tooLongText(report)}`;
   progress.say(`${verb} ${countText(restored, 'key')} and ${other} ${overwritten}; ${left}`);

@@ -32,9 +32,9 @@ const ofCluster = (title: string, leased: Carriage): Path => ({
   holding: () => 'carried',
 });
 
-const ofKeys = (title: string, leased: Carriage, holding: Path['holding']): Path => ({
+const ofKeys = (title: string, holding: Path['holding']): Path => ({
   title,
-  common: { 'leased keys': leased, users: 'apart', settings: 'apart' },
+  common: { 'leased keys': 'gap', users: 'apart', settings: 'apart' },
   holding,
 });
 
@@ -46,14 +46,14 @@ const ofRedis = (title: string, path: RedisPath, masters: Carriage): Path => ({
 
 export const PATHS = {
   restore: ofCluster('backup and restore', 'ended'),
-  undo: ofKeys('undo, restore of some keys', 'ended', (it) =>
+  undo: ofKeys('undo, restore of some keys', (it) =>
     it.restore.afterSomeKeys || it.stage !== 'before-keys' ? 'carried' : 'apart',
   ),
   switchOver: ofCluster('switch-over, going back', 'carried'),
   promotion: ofCluster('promotion', 'ended'),
-  lines: ofKeys('JSON lines', 'gap', (it) => carriedIf(it.lines?.write ?? it.lines?.additions, it)),
-  csv: ofKeys('CSV', 'gap', (it) => carriedIf(false, it)),
-  rdb: ofKeys('export as RDB', 'gap', (it) => carriedIf(it.rdb?.write ?? it.rdb?.additions, it)),
+  lines: ofKeys('JSON lines', (it) => carriedIf(it.lines?.write ?? it.lines?.additions, it)),
+  csv: ofKeys('CSV', (it) => carriedIf(false, it)),
+  rdb: ofKeys('export as RDB', (it) => carriedIf(it.rdb?.write ?? it.rdb?.additions, it)),
   redisCopy: ofRedis('import from Redis', 'copy', 'carried'),
   redisFollow: ofRedis('following Redis', 'follow', 'carried'),
   redisFile: ofRedis('import of RDB or AOF', 'file', 'none'),

@@ -312,6 +312,9 @@ function stagedKeyOf(key: Uint8Array): Uint8Array | null {
     : null;
 }
 
+/** One write has exceeded a limit of a request. The cluster may still take other keys. */
+export class TooLarge extends TransferFailure {}
+
 export function throwFailure(error: unknown): never {
   if (!(error instanceof ApexError)) throw error;
   const { code, detail } = error;
@@ -325,5 +328,5 @@ export function throwFailure(error: unknown): never {
     throw new TransferFailure(EXIT.UNAVAILABLE, `cannot write to the cluster: ${code} ${detail}`);
   }
   const cause = code === 'QUOTA_EXCEEDED' ? FULL : `${code} ${detail}. ${remedy}`;
-  throw new TransferFailure(exit, refusal(cause));
+  throw new (code === 'TRANSACTION_TOO_LARGE' ? TooLarge : TransferFailure)(exit, refusal(cause));
 }

@@ -105,20 +105,33 @@ test('keys with a lease come back only on request, whether the lease has ended o
     await put(node, `/l/${ID}`, 'v', { lease: ID });
   }
   await backUp();
+  expect((await restore('--prefix /l/')).exit).toBe(0);
   await ask(node, 'kv/deleterange', ALL);
   await ask(node, 'lease/revoke', { ID: 8 });
-  expect((await restore('--prefix /l/')).said).toContain('--keep-etcd-leases also restores the 2');
+  expect(await restore('--prefix /l/')).toMatchObject({
+    exit: 1,
+    said: expect.stringMatching(/only --keep-etcd-leases restores it.*leased keys \(2\)/s),
+  });
+  expect((await restore('--prefix /l/ --allow-missing leased-keys')).exit).toBe(0);
   expect(await pairsIn(node)).toEqual([]);
   expect((await restore('--prefix /l/ --keep-etcd-leases')).exit).toBe(0);
   expect((await list(node)).kvs).toMatchObject([{ lease: '7' }, { lease: '8' }]);
 });
 
-test("the undo of a flush leaves out etcd's keys, and says so", async () => {
+test("a restore of '*' leaves etcd's keys alone, and those that the cluster lacks are a gap", async () => {
   const { node, restore, backUp } = await start();
   await node.run('SET job 1');
   await backUp();
+  expect((await restore('--match *')).exit).toBe(0);
+  await put(node, '/other', 'new');
+  expect((await restore('--match *')).said).toContain("etcd's keys (1)");
   await ask(node, 'kv/deleterange', ALL);
-  expect((await restore('--match *')).said).toContain("also matched 3 of etcd's keys");
+  expect(await restore('--match *')).toMatchObject({
+    exit: 1,
+    said: expect.stringMatching(/also matched 3 of etcd's keys.*etcd's keys \(3\)/s),
+  });
+  for (const flag of ['--db 0', '--allow-missing etcd-keys'])
+    expect((await restore(`--match * ${flag}`)).exit).toBe(0);
   expect((await restore('--match */a')).said).toContain(
     "no Redis key matched the pattern, but 1 of etcd's",
   );

@@ -46,7 +46,7 @@ export interface EtcdChoices {
 }
 
 type Wish = Omit<EtcdWrite, 'seen'>;
-type Outcome = keyof typeof WORDS | 'equal' | 'conflict' | 'tooLong' | 'spared';
+type Outcome = keyof typeof WORDS | 'equal' | 'conflict' | 'leased' | 'tooLong' | 'spared';
 
 const isWrite = (outcome: Outcome): outcome is keyof typeof WORDS => outcome in WORDS;
 
@@ -63,6 +63,19 @@ function matchesIn(state: StoreState, pattern: Uint8Array): IteratorObject<EtcdI
 
 export const countEtcdMatches = (state: StoreState, pattern: Uint8Array): number =>
   matchesIn(state, pattern).reduce((count) => count + 1, 0);
+
+/** Counts the matches that the cluster lacks, or has with another value. Null: it cannot be asked. */
+export async function countEtcdLacking(state: StoreState, pattern: Uint8Array, target: EtcdTarget) {
+  const matches = Array.from(matchesIn(state, pattern));
+  let lacking = 0;
+  for (let at = 0; at < matches.length; at += BATCH_KEYS_MAX) {
+    const batch = matches.slice(at, at + BATCH_KEYS_MAX);
+    const held = await target.read(batch.map(({ key }) => key)).catch(() => null);
+    if (held === null) return null;
+    lacking += batch.filter((it, n) => !held[n] || compareBytes(held[n].value, it.value)).length;
+  }
+  return lacking;
+}
 
 export class EtcdRestore {
   readonly #job: MatchJob;
@@ -114,19 +127,13 @@ export class EtcdRestore {
     const { keepsLeases } = this.#choices;
     for (const lease of keepsLeases ? leasesOf(etcdOf(this.#state)!) : [])
       this.#leases.set(lease.id, lease);
-    let [done, leased] = [0, 0];
-    for (const { key, value, lease, isLeased } of matchesIn(this.#state, pattern)) {
+    let done = 0;
+    for (const { key, value, lease } of matchesIn(this.#state, pattern)) {
       const name = move === null ? key : concatBytes([move.prefix, key.subarray(move.cutBytes)]);
-      if (isLeased && !keepsLeases) leased++;
-      else await this.#add({ key: name, value, lease });
+      await this.#add({ key: name, value, lease });
       progress.show("restoring etcd's keys", ++done, total);
     }
     await this.#flush();
-    this.#report.leased += leased;
-    if (leased === 0) return;
-    progress.say(
-      `note: --keep-etcd-leases also restores the ${countText(leased, 'key')} of etcd with a lease`,
-    );
   }
 
   /** Deletes the matching keys that did not exist at that moment, or says that they stay (rule 3). */
@@ -207,8 +214,9 @@ export class EtcdRestore {
 
   #outcomeOf({ value, lease }: Wish, held: KeyValue | null): Outcome {
     if (value === null) return held?.lease === 0n ? 'deleted' : 'spared';
+    if (held?.lease === lease && compareBytes(held.value, value) === 0) return 'equal';
+    if (lease !== 0n && !this.#choices.keepsLeases) return 'leased';
     if (held === null) return 'restored';
-    if (held.lease === lease && compareBytes(held.value, value) === 0) return 'equal';
     return this.#job.overwrites ? 'overwritten' : 'conflict';
   }
 
@@ -216,6 +224,10 @@ export class EtcdRestore {
     const { progress, isDryRun } = this.#job;
     if (outcome === 'deleted') this.#deleted++;
     else if (outcome !== 'spared') this.#report[outcome]++;
+    if (outcome === 'leased') {
+      const text = `etcd's key ${keyText(key)} had a lease, so only --keep-etcd-leases restores it`;
+      accountOf(progress).miss({ part: 'leased keys', text });
+    }
     if (outcome === 'tooLong') {
       const remedy = 'Raise that with `kv config set etcd-max-request SIZE`, and restore again';
       const text = `etcd's key ${keyText(key)} exceeds the limit of a request. ${remedy}`;

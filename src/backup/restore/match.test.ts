@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { newProgram, runProgram } from '../../cli/program.ts';
 import * as restoring from '../../cli/restore.ts';
 import { dump, EVERY_TYPE, FAR } from '../../cli/testing/every-type.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { Folder } from '../places/folder.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
@@ -82,16 +84,46 @@ test('fields come back with their expiry, and another expiry is a conflict', asy
   expect(await times('none')).toEqual([[-1, -2], -1]);
 });
 
-test('a lease and its keys do not come back', async () => {
+test('a lease and its keys do not come back, and are a gap once they are gone', async () => {
   const node = await LoneNode.boot();
   await node.lease('lease', 'attached');
   await node.run('SET plain 1');
   const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
-  await node.run('FLUSHALL');
   const choices = { database: null, overwrites: true, isDryRun: false, move: null };
-  const report = await restoreMatching({ ...job, ...choices, target: new Target(node.client) });
-  expect(report).toEqual({ ...NONE, restored: 1, leased: 2 });
+  const restore = () => restoreMatching({ ...job, ...choices, target: new Target(node.client) });
+  expect(await restore()).toEqual({ ...NONE, equal: 3 });
+  await node.run('FLUSHALL');
+  expect(await restore()).toEqual({ ...NONE, restored: 1, leased: 2 });
+  expect(accountOf(job.progress).verdict()).toContain('leased keys (2)');
   expect(await node.run('KEYS *')).toEqual(['plain']);
+});
+
+test('a missing index of ranges is one gap, if it covers a restored key in any group', async () => {
+  const node = await LoneNode.boot({ groupCount: 3 });
+  const keys = Array.from({ length: 8 }, (_, n) => `SET a:${n} 1`);
+  await node.run('INDEX ADD a:', 'INDEX ADD b:', 'INDEX ADD c:', 'SET c:1 1', ...keys);
+  const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
+  await node.run('INDEX REMOVE a:', 'INDEX REMOVE b:');
+  const choices = { database: null, overwrites: false, isDryRun: false, move: null };
+  await restoreMatching({ ...job, ...choices, target: new Target(node.client) });
+  expect(job.progress.lines.join()).toContain('lacks the index of a: in database 0');
+  expect(accountOf(job.progress).verdict()).toContain('changed: indexes (1).');
+});
+
+test('a key that exceeds a limit of one request is a gap, and the others come back', async () => {
+  const { node, progress, restore } = await start('HSET heavy f v', 'SET light 1');
+  await node.run('FLUSHALL');
+  const callAll = node.client.callAll.bind(node.client);
+  // Only seconds of indexing would reach the real limit.
+  const fields = { code: 'TRANSACTION_TOO_LARGE', detail: 'too much work' };
+  const refusal = Object.assign(Object.create(ApexError.prototype), fields);
+  vi.spyOn(node.client, 'callAll').mockImplementation(async (commands, options) => {
+    if (commands.some(([name]) => name === 'HSET')) throw refusal;
+    return await callAll(commands, options);
+  });
+  expect(await restore()).toEqual({ ...NONE, restored: 1, tooLong: 1 });
+  expect(progress.lines.join()).toMatch(/the key heavy in database 0: .*TRANSACTION_TOO_LARGE/);
+  expect(accountOf(progress).verdict()).toContain('keys (1)');
 });
 
 test('a changed key is a conflict, until it is overwritten', async () => {

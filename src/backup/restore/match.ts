@@ -7,6 +7,8 @@ import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { ETCD_KEYS } from '../../core/features/etcd/holding.ts';
+import type { Gap } from '../../core/features/gap.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -15,6 +17,7 @@ import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
 import { askingBy, converse, voiceOf, waitingOn } from '../../transfer/talk.ts';
+import { TooLarge } from '../../transfer/writer.ts';
 import { replicaBefore, replicaBeforeEtcd } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
@@ -24,6 +27,7 @@ import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import {
+  countEtcdLacking,
   countEtcdMatches,
   type EtcdChoices,
   EtcdRestore,
@@ -129,7 +133,8 @@ async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
       const item = move === null ? stored : moved(stored, move);
       if (!mayHoldJobs(item) || isTooLong(item.key) || holdsLargePair(item)) continue;
       await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
-        changed.note(item, stored.database, (await restoreItem(looking, item)) === 'conflict');
+        const differs = !item.isLeased && (await restoreItem(looking, item)) === 'conflict';
+        changed.note(item, stored.database, differs);
         progress.show(`looking for queues with new jobs: ${++seen} keys read`, 0, 0);
       });
     }
@@ -156,6 +161,7 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
   const only = plan.groups.length === 1 ? await matchesIn(job, plan.groups[0]!) : null;
   await checkAll(job, only);
   const window = new Window(BYTES_AT_ONCE);
+  const missed = new Set<string | null>();
   // Group 0 comes last, so that a refusal of etcd's API does not keep the other keys from coming back.
   for (const group of plan.groups.toSorted((left, right) => right.group - left.group)) {
     const matches = only ?? (await matchesIn(job, group));
@@ -176,15 +182,23 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
       });
     }
     await window.drain();
-    if (job.move === null) await restoreHoldings(job, matches);
+    if (job.move === null) await restoreHoldings(job, matches, missed);
     if (group.group === CATALOG_GROUP) await restoreEtcd(job, matches.state, report);
   }
 }
 
-/** Lets each holding bring back what the restored keys need, or report it as a gap. */
-async function restoreHoldings(job: MatchJob, { state, items }: Matches) {
+/** Lets each holding bring back what the restored keys need, or report it as a gap. `missed` has the gaps of earlier groups. */
+async function restoreHoldings(
+  job: MatchJob,
+  { state, items }: Matches,
+  missed: Set<string | null>,
+) {
   const serving = {
     ...voiceOf(job.progress),
+    miss(gap: Gap): void {
+      if (!missed.has(gap.text)) accountOf(job.progress).miss(gap);
+      missed.add(gap.text);
+    },
     takesAll: (job.database ?? 0) === 0 && /^\*+$/.test(latin1(job.pattern)),
     isDryRun: job.isDryRun,
     ask: askingBy(async (words) => (await job.target.server(0).send([words]))[0]!),
@@ -221,7 +235,12 @@ async function restoreEtcd(job: MatchJob, state: StoreState, report: MatchReport
   if (Object.values(report).every((it) => it === 0)) {
     throw new BackupError('BACKUP_NOT_FOUND', `no Redis key matched the pattern, but ${keys}`);
   }
-  if (database === null) progress.say(`note: the pattern also matched ${keys}`);
+  if (database !== null) return;
+  // A revision of Redis' keys names a mistake that has not touched etcd's.
+  if (!isByTime) return progress.say(`note: the pattern also matched ${keys}`);
+  const lacking = etcd ? await countEtcdLacking(state, pattern, etcd.target) : null;
+  const text = `the pattern also matched ${keys}`;
+  accountOf(progress).miss({ part: ETCD_KEYS, text, count: lacking });
 }
 
 const moved = (item: Item, { prefix, cutBytes, database }: Move): Item => ({
@@ -232,7 +251,6 @@ const moved = (item: Item, { prefix, cutBytes, database }: Move): Item => ({
 
 async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   const { target, overwrites, isDryRun } = job;
-  if (item.isLeased) return 'leased';
   if (item.endsAt !== null && item.endsAt <= Date.now()) return 'expired';
   if (isTooLong(item.key) || holdsLargePair(item)) {
     const { key, database } = item;
@@ -244,13 +262,28 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   }
   const found = await compare(target, item);
   if (found === 'equal') return found;
+  if (item.isLeased) {
+    const text = `${nameOf(item)} is left out, because its lease may have another holder by now`;
+    accountOf(job.progress).miss({ part: 'leased keys', text });
+    return 'leased';
+  }
   // A producer may add a job at any time, so a missing queue is written only while it stays missing.
   const isSpared = found === 'queue' || (found === 'missing' && mayHoldJobs(item));
   const replaces = overwrites && (job.allowsJobLoss === true || isDryRun || !isSpared);
   if (found !== 'missing' && !replaces) return 'conflict';
-  if (!isDryRun && !(await write(target, item, replaces))) return 'conflict';
+  try {
+    if (!isDryRun && !(await write(target, item, replaces))) return 'conflict';
+  } catch (error) {
+    // A search index may need more work for one key than a request may do, unlike its build.
+    if (!(error instanceof TooLarge)) throw error;
+    accountOf(job.progress).miss({ part: 'keys', text: `${nameOf(item)}: ${error.message}` });
+    return 'tooLong';
+  }
   return found === 'missing' ? 'restored' : 'overwritten';
 }
+
+const nameOf = ({ key, database }: Item): string =>
+  `the key ${printable(key)} in database ${database}`;
 
 const holdsLargePair = (item: Item): boolean =>
   item.bytes > PAIR_BYTES_MAX && commandsOf(item).some(hasLargePair);
@@ -267,6 +300,8 @@ async function compare(target: Target, item: Item): Promise<Found> {
   if (type === 'none') return 'missing';
   const other = isQueueType(`${type}`) ? 'queue' : 'other';
   const ownType = value instanceof Uint8Array ? 'string' : value.type.name;
+  // Each renewal changes a lease, so one that exists is taken for the same.
+  if (type === 'lease' && ownType === type) return 'equal';
   if (type !== ownType || at !== BigInt(expiresAt ?? -1)) return other;
   const reading = digestsOf(target.reader(database), [latin1(key)]);
   const held = await reading.catch(expecting('TRANSACTION_TOO_LARGE'));

@@ -8,6 +8,7 @@ import { wordsToGet } from '../../core/features/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import { type Assignment, type SettingValues, valuesFrom } from '../../core/setting-table.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { unusualSettingsOf } from '../contents.ts';
 import type { GroupStatus, Job } from './target.ts';
 
@@ -34,7 +35,8 @@ export async function lateSettings(
   for (const [setting, value] of unusualSettingsOf(state)) {
     if (setting.restore !== 'late') continue;
     if (setting.key === 'etcdReserve' && Number(value) >= quota) {
-      progress.say('note: the setting etcd-reserve is left out, because the quota is not above it');
+      const text = 'the setting etcd-reserve is left out, because the quota is not above it';
+      accountOf(progress).miss({ part: 'settings', text });
       continue;
     }
     const own = await target.write(0, [wordsToGet(setting)]);

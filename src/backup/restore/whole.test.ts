@@ -7,6 +7,7 @@ import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { good, until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
+import { accountOf } from '../../transfer/account.ts';
 import { recover } from '../survivors.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { planAt, planLatest } from '../timeline.ts';
@@ -118,15 +119,16 @@ test('so does a named setting', async () => {
 
 const MIB = 1024 * 1024;
 
-test('a maxmemory above the quota is left out', async () => {
+test('a maxmemory above the quota is a gap', async () => {
   const source = await LoneNode.boot({ named: { ...USUAL_NAMED, maxmemory: 9 * MIB } });
   const target = await LoneNode.boot({ groupCount: groupCountFor(2), quotaBytes: 4 * MIB });
   const progress = new Transcript();
   const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
   expect(report!.settings).toEqual({});
   expect(progress.lines).toContain(
-    'note: a maxmemory of 9.0 MiB is left out, because the quota is lower',
+    'a maxmemory of 9.0 MiB is left out, because the quota is lower',
   );
+  expect(accountOf(progress).verdict()).toContain('settings (1)');
 });
 
 test('maxmemory does not limit a restore, but the writes after it', async () => {

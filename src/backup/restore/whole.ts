@@ -313,8 +313,8 @@ class WholeRestore {
   #within(quota: number, change: SettingValues): SettingValues {
     const { maxmemory = 0, ...rest } = change;
     if (maxmemory <= quota * dataGroupCount(this.#status.groups)) return change;
-    const what = `a maxmemory of ${sizeText(maxmemory)}`;
-    this.#job.progress.say(`note: ${what} is left out, because the quota is lower`);
+    const text = `a maxmemory of ${sizeText(maxmemory)} is left out, because the quota is lower`;
+    accountOf(this.#job.progress).miss({ part: 'settings', text });
     return rest;
   }
 

@@ -1,6 +1,6 @@
 /** What a copy lacks of its source. src/transfer/account.ts turns all gaps of a run into its exit status. */
 
-/** The parts of a source that no feature holds, by the names that messages give them. The last two are those of an archive. */
+/** The parts of a source that no feature holds, by the names that messages give them. The last three are those of an archive or a recovery. */
 export const COMMON_PARTS = [
   'masters',
   'databases',
@@ -11,6 +11,7 @@ export const COMMON_PARTS = [
   'settings',
   'moments',
   'cold files',
+  'latest writes',
 ] as const;
 
 export type CommonPart = (typeof COMMON_PARTS)[number];

@@ -132,7 +132,11 @@ export async function lostQuorum(fixture: Fixture, { source, target }: Sites): P
 
   const file = join(fixture.folder, 'recovered.apexkv');
   const before = contentsOf(cluster.directory(survivor));
-  const report = (await source.kv(['recover', cluster.directory(survivor), '--to', file])).stdout;
+  const recovery = await source.attempt(['recover', cluster.directory(survivor), '--to', file]);
+  // The other voters may have had later writes. The file is there all the same.
+  assert.equal(recovery.status, 1);
+  assert.match(recovery.stderr, /most voters.*--allow-missing latest-writes/s);
+  const report = recovery.stdout;
   assert.deepEqual(contentsOf(cluster.directory(survivor)), before);
   const moment = Date.parse(/writes after (\S+) may be missing/.exec(report)![1]!);
   const owed = acknowledgedAt.filter((ms) => ms < moment).length;

@@ -143,14 +143,20 @@ export const UNDO: Route = {
     let written = 0;
     const write = () => client.call(['SET', `fresh:${trial.isTight ? 0 : written++}`, 1]);
     const stopWrites = trial.isTight ? null : trial.repeat(write);
-    await trial.succeed(...(await undoOf(trial, source, place)));
+    const [undo, usual] = [await undoOf(trial, source, place), ruleOf(PATHS.undo)];
+    const leased = gapsIn(before, usual);
+    if (leased.length > 0) demandNamed(await trial.kv(...undo, '--dry-run'), leased);
+    await trial.succeed(...undo, ...(leased.length > 0 ? ['--allow-missing=leased-keys'] : []));
     if (ofEtcd !== null) await trial.succeed('restore', place, ...ofEtcd, '--nodes', nodes);
     await stopWrites?.();
     const fresh = await readKeys(client, 'fresh:*');
     assert.equal(fresh.size, written, 'The undo has removed keys that were written meanwhile.');
-    const usual = ruleOf(PATHS.undo);
-    // etcd's keys come back as new revisions.
-    const rule: Rule = (item) => (hasEtcd && item.type === 'revisions of' ? 'apart' : usual(item));
+    const rule: Rule = (item) => {
+      // etcd's keys come back as new revisions.
+      if (hasEtcd && item.type === 'revisions of') return 'apart';
+      // No lease may come back, and the parts that an undo leaves alone must have outlasted the flush.
+      return usual(item) === 'gap' ? 'ended' : 'carried';
+    };
     await trial.compare(source, rule, () => new Map([...before, ...fresh]));
   },
 };

@@ -1,18 +1,21 @@
 /** How the tools carry the declared prefixes. A cluster derives each index from its keys. */
+import { equalBytes } from '../../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { CATALOG } from '../../types.ts';
 import {
   type Holding,
+  type KeyName,
   type Mirrored,
   mayHaveChanged,
   type RestoreTarget,
   recordIn,
+  type ServingTarget,
   type Standby,
   toAll,
   type Write,
 } from '../holding.ts';
-import { type Talk, textIn } from '../talk.ts';
+import { type Ask, type Talk, textIn } from '../talk.ts';
 import { type Declared, INDEXES_RECORD, readDeclared } from './declared.ts';
 import { indexesOf } from './key-indexes.ts';
 
@@ -35,6 +38,30 @@ function* restoreAll(indexes: readonly Declared[], target: RestoreTarget): Talk 
     target.counts.indexes--;
     const name = `${target.printable(prefix)} in database ${database}`;
     target.miss({ part: RANGE_INDEXES, text: `the index of ${name} is left out: ${refusal}` });
+  }
+}
+
+/** Returns the names of a cluster's indexes as the keys of a map, or null if the user may not list them. */
+function* listNames(ask: Ask): Talk<Map<string, string> | null> {
+  const { kind, items } = yield* ask(['INDEX', 'LIST']);
+  if (kind === '-') return null;
+  return new Map(items.map((it) => [`${textIn(it.items[3]!)} ${textIn(it.items[1]!)}`, '']));
+}
+
+/** A flush keeps these indexes. So somebody may have removed a missing one on purpose, and it is only a gap. */
+function* missIndexesOf(
+  state: StoreState,
+  keys: () => Iterable<KeyName>,
+  target: ServingTarget,
+): Talk {
+  const held = declaredIn(state).length === 0 ? null : yield* listNames(target.ask);
+  for (const index of declaredIn(state).filter((it) => !held?.has(nameOf(it)))) {
+    const isCovered = ({ database, key }: KeyName): boolean =>
+      database === index.database && equalBytes(key.subarray(0, index.prefix.length), index.prefix);
+    if (!Iterator.from(keys()).some(isCovered)) continue;
+    const name = `the index of ${target.printable(index.prefix)} in database ${index.database}`;
+    const text = `the cluster ${held ? 'lacks' : 'may lack'} ${name}. INDEX ADD declares it`;
+    target.miss({ part: RANGE_INDEXES, text });
   }
 }
 
@@ -70,6 +97,7 @@ export const RANGE_INDEXES: Holding = {
         return restoreAll(declaredIn(state), target);
       },
     }),
+    afterSomeKeys: missIndexesOf,
   },
   standby: { mirror: (state, standby) => (isLastGroup(state) ? mirrored(state, standby) : null) },
   rdb: {
@@ -83,11 +111,7 @@ export const RANGE_INDEXES: Holding = {
   lines: null,
   comparison: {
     form: 'listed',
-    *list({ ask }) {
-      const { kind, items } = yield* ask(['INDEX', 'LIST']);
-      if (kind === '-') return null;
-      return new Map(items.map((it) => [`${textIn(it.items[3]!)} ${textIn(it.items[1]!)}`, '']));
-    },
+    list: ({ ask }) => listNames(ask),
   },
   lostWrites: {
     *against({ old }, active) {

@@ -203,7 +203,9 @@ test.each(NODE_FAULTS)(
     fault(scenario);
     scenario.converge();
     scenario.pass(500);
-    expect(mirror('one 30 PUT /held 1 8 8 1 8 GRANT 8 600 400000')).toBe(OK);
+    // DROP spares a lease that has keys.
+    const drops = 'GRANT 6 600 400000 DROP 6 DROP 8 DROP 5';
+    expect(mirror(`one 30 PUT /held 1 8 8 1 8 GRANT 8 600 400000 ${drops}`)).toBe(OK);
     expect(mirror('two 40 DEL /a')).toContain('not the current one');
     expect(apply('one 0 1 a', 'FOLLOW ETCDAPPLY 0 one 40 DEL /a')).toContain(
       'cannot follow a write',

@@ -185,3 +185,36 @@ test('random consumers of several groups lose nothing while frames are lost and 
     expect.arrayContaining(['pop-behind-push-at-follower', 'wait-assumed', 'assumption-probed']),
   );
 });
+
+test.each([1, 3])(
+  'a follower of %i groups hands out at once a job that came while its worker was busy',
+  (groupCount) => {
+    const { scenario, leader, follower, connect, worker } = start({ settings: { groupCount } });
+    const [client, producer] = [worker(follower), connect(leader)];
+    const waitsUs = Array.from({ length: 6 }, (_, job) => {
+      scenario.pass([0, 70, 600][job % 3]!);
+      (job % 2 === 0 ? client : producer).ask(`LPUSH q ${job}`);
+      const sentUs = scenario.nowUs();
+      expect(client.ask(POP)).toEqual([array('q', `${job}`)]);
+      return scenario.nowUs() - sentUs;
+    });
+    expect(Math.max(...waitsUs)).toBeLessThan(3_000);
+  },
+);
+
+test.each(['leader', 'follower'] as const)(
+  'pushes that keep failing do not keep WRONGTYPE from a waiter at the %s',
+  (role) => {
+    const { scenario, nodes, connect, worker } = start();
+    const clients = [worker(nodes[role]), connect(nodes[role])];
+    const producer = connect(nodes[role]);
+    producer.ask('SET q text');
+    for (let push = 0; push < 200; push++) {
+      producer.send(['LPUSH q a']);
+      if (push === 5) for (const client of clients) client.send([POP]);
+      scenario.pass(0.25);
+    }
+    const refused = [expect.stringMatching(/^-WRONGTYPE/)];
+    expect(clients.map((client) => client.texts())).toEqual([refused, refused]);
+  },
+);

@@ -155,6 +155,7 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
 /** The waiter tries again if the replica shows an element, and only then gets an error. */
 function giveUpShare(node: WaitersView, waiter: Waiter): void {
   waiter.wanted = null;
+  waiter.hasFailedEarly = true;
   waiter.isProbed &&= waiter.isBlocked;
   waiter.review();
   markKeys(node, waiter);

@@ -6,6 +6,8 @@
  * 1. An early attempt that fails does not end the wait (attempts.ts). Its error is probably the push's.
  * 2. No waiter goes early while an older one has an attempt open. That one may find nothing, and then
  *    has the first claim to the new element.
+ * 3. After an early attempt has failed, the waiter goes early again only once it is probed. Pushes that
+ *    keep failing would otherwise overtake each probe, and it would neither get its error nor time out.
  */
 
 import { type Budget, WORK } from '../../core/budget/budget.ts';
@@ -56,7 +58,8 @@ function offerEarly(queue: Queue, { type, count }: Found, budget: Budget): void 
     if (left <= 0 || budget.isSpent) return;
     budget.spent += WORK.CELL;
     if (waiter.wait.type !== type) continue;
-    if (waiter.wanted !== null || (waiter.spansGroups && !waiter.isProbed)) return;
+    const needsProbe = !waiter.isProbed && (waiter.spansGroups || waiter.hasFailedEarly);
+    if (waiter.wanted !== null || needsProbe) return;
     left -= waiter.wait.count;
     waiter.isEarly = true;
     offer(waiter, queue);

@@ -57,6 +57,7 @@ export class Waiter implements Waiting {
   wanted: Queue | null = null;
   /** Only a push that is not yet committed has given it `wanted` (pushes.ts). */
   isEarly = false;
+  hasFailedEarly = false;
   /** The number of its reads that have no answer yet. */
   reads = 0;
   /** A write of it may still take an element. */

@@ -4,6 +4,8 @@ import { spanOf } from '../core/commands/collection.ts';
 import { encodeHeldPop, TICKET_BYTES } from '../core/features/redelivery/held-pop.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { accountOf } from '../transfer/account.ts';
+import { restoreMatching } from './restore/match.ts';
+import { Target } from './restore/target.ts';
 import { cutOverFrom } from './standby/switch-over.ts';
 import { LoneNode, Transcript } from './testing/backup-stage.ts';
 import { numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
@@ -61,6 +63,18 @@ test.each(SOURCES)('a restore with an equal quota takes %s', async (_, boot) => 
   expect(accountOf(progress).verdict()).toBeNull();
   expect(await target.run('DBSIZE')).toBe(await source.run('DBSIZE'));
   expect((await builtShare(target)) === 1).toBe((await builtShare(source)) === 1);
+});
+
+test('an index that an undo cannot build stays a gap when the undo is repeated', async () => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot(SMALL)];
+  await source.run(CREATE);
+  await source.client.callAll(numbers(400).map(article));
+  const job = { plan: await source.backUp(), target: new Target(target.client), isDryRun: false };
+  const choices = { pattern: Buffer.from('*'), database: null, overwrites: false, move: null };
+  for (const progress of [new Transcript(), new Transcript()]) {
+    await restoreMatching({ ...job, ...choices, progress });
+    expect(accountOf(progress).verdict()).toContain('search indexes (1)');
+  }
 });
 
 test.each(SOURCES)('a standby with an equal quota takes %s', async (_, boot) => {

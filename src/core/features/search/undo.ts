@@ -64,7 +64,8 @@ function* whyMissing(
   target: ServingTarget,
 ): Talk<string | null> {
   const found = yield* target.ask(bytesOfWords(['FT.INFO', it[1]!]));
-  if (found.kind !== '-') return null;
+  // An earlier undo may have declared it, and have ended before it was built.
+  if (found.kind !== '-') return target.takesAll ? yield* whyUnbuilt(it, built, target) : null;
   if (!target.takesAll) return `FT.INFO says ${target.printable(found.value!)}`;
   const name = declarationText(it, target.printable);
   if (target.isDryRun) {
@@ -73,12 +74,16 @@ function* whyMissing(
   }
   const reply = yield* target.ask(bytesOfWords(it));
   if (reply.kind === '-') return target.printable(reply.value!);
-  const stalled = yield* awaitBuilds(
-    built.filter((name) => name === it[1]),
-    target.ask,
-    target.wait,
-  );
-  if (stalled.length > 0) return 'it is built only in part, because the quota is full';
-  target.say(`declared ${name}`);
-  return null;
+  const cause = yield* whyUnbuilt(it, built, target);
+  if (cause === null) target.say(`declared ${name}`);
+  return cause;
+}
+
+function* whyUnbuilt(
+  it: Declaration,
+  built: readonly string[],
+  { ask, wait }: ServingTarget,
+): Talk<string | null> {
+  const stalled = built.includes(it[1]!) ? yield* awaitBuilds([it[1]!], ask, wait) : [];
+  return stalled.length > 0 ? 'it is built only in part, because the quota is full' : null;
 }

@@ -9,7 +9,7 @@ import { until } from '../runtime/testing/cluster.ts';
 import { LostWrites } from './standby/lost-writes.ts';
 import { cutOverFrom, promote } from './standby/switch-over.ts';
 import { LoneNode } from './testing/backup-stage.ts';
-import { expectReplaced, numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
+import { numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
 
 /** The pops empty the key that has it. */
 const EXPIRY = Date.UTC(2200, 0);
@@ -82,7 +82,7 @@ test.each([
     expect([await differences(), heldBy(target)]).toEqual([[], 9]);
     if (from === 1) await promote({ ...sides, isForced: false }, progress);
     else await cutOverFrom(sides, progress, TIMEOUT_MS);
-    await ended().catch(expectReplaced);
+    await ended();
     expect([await contentsOf(target), heldBy(target)]).toEqual([before, 0]);
     expect(await target.run('EXISTS qdone')).toBe(0);
   },

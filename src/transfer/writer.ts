@@ -312,8 +312,10 @@ function stagedKeyOf(key: Uint8Array): Uint8Array | null {
     : null;
 }
 
-/** One write has exceeded a limit of a request. The cluster may still take other keys. */
-export class TooLarge extends TransferFailure {}
+/** A request exceeds a limit of one transaction. Its halves may fit. */
+export class TooLarge extends TransferFailure {
+  readonly code = 'TRANSACTION_TOO_LARGE';
+}
 
 export function throwFailure(error: unknown): never {
   if (!(error instanceof ApexError)) throw error;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { LoneNode } from '../testing/backup-stage.ts';
 import { ask } from '../testing/etcd-keys.ts';
-import { allOfEtcd, etcd, expectReplaced, putEtcd, start } from '../testing/standby-stage.ts';
+import { allOfEtcd, etcd, putEtcd, start } from '../testing/standby-stage.ts';
 import { promote } from './switch-over.ts';
 
 test.each([SERVED_LEVEL_MIN, FEATURE_LEVEL_MAX])(
@@ -37,7 +37,7 @@ test.each([SERVED_LEVEL_MIN, FEATURE_LEVEL_MAX])(
     const { attempt } = await sides.fence.status(0);
     await target.run(`FOLLOW ETCDAPPLY 0 ${attempt} 0 GRANT 2 600 0`);
     await promote({ ...sides, isForced: false }, progress);
-    await ended().catch(expectReplaced);
+    await ended();
     expect(await stateOf(target)).toEqual(await stateOf(source));
     expect(Number((await etcd(target, 'lease/timetolive', { ID: 2 })).TTL)).toBeGreaterThan(300);
   },

@@ -1,4 +1,5 @@
 /** Whatever would stop a switch-over, the importer and the standby's status say earlier. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { DATA_TYPES } from '../../core/apply/features.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
@@ -9,7 +10,7 @@ import { standbyTroubleOf } from '../../operator/standby/view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { accountOf } from '../../transfer/account.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
-import { expectReplaced, numbers, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
+import { beforeChange, numbers, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
 import { cutOverFrom, promote } from './switch-over.ts';
 
 const viewOf = (node: LoneNode) => standbyOf(node.members[0]!.daemon.node.state)!;
@@ -49,8 +50,17 @@ test('a promotion opens a standby with a gap, and fails afterwards', async () =>
   await expect(promote({ ...sides, isForced: false }, new Transcript())).rejects.toThrow(
     /search indexes \(1\).* takes writes all the same/,
   );
-  await ended().catch(expectReplaced);
+  await ended();
   expect(await target.run('SET k v')).toBe('OK');
+});
+
+test('an importer that looks during a promotion ends without an error', async () => {
+  const { sides, follow, ended } = await start(1, 1);
+  await follow();
+  // The importer looks at its standby twice a second, and again a second after it was locked out.
+  beforeChange(sides.fence, 'PROMOTE', () => sleep(2500));
+  await promote({ ...sides, isForced: true }, new Transcript());
+  await expect(ended()).resolves.toBeUndefined();
 });
 
 test('a gap ends with its cause', async () => {

@@ -72,11 +72,13 @@ test('after an interrupted promotion, only a promotion opens the standby', async
   expect(await target.run('EXISTS lock held')).toBe(2);
   beforeChange(sides.fence, 'PROMOTE', () => Promise.reject(new Error('dead')));
   await expect(promote({ ...sides, isForced: false }, progress)).rejects.toThrow('dead');
-  await expect(ended()).rejects.toThrow(/taken over/);
+  // The running importer waits a while for the promotion to end.
+  const importer = ended().catch(({ message }) => expect(message).toMatch(/a promotion has begun/));
   await expect(follow()).rejects.toThrow(/a promotion has begun/);
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/a promotion has begun/);
   await promote({ ...sides, isForced: false }, progress);
   expect(await target.run('SET kept 1', 'DBSIZE')).toBe(1);
+  await importer;
 });
 
 test('a cut-over that gives up leaves its seal, if another one has gone on', async () => {

@@ -1,14 +1,7 @@
 /** A standby behaves like its source, or the tools name the difference. */
 import { expect, test } from 'vitest';
 import { LoneNode } from '../testing/backup-stage.ts';
-import {
-  allOfEtcd,
-  expectReplaced,
-  numbers,
-  putEtcd,
-  start,
-  TIMEOUT_MS,
-} from '../testing/standby-stage.ts';
+import { allOfEtcd, numbers, putEtcd, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
 import { cutOverFrom, promote } from './switch-over.ts';
 
 const QUOTA = { quotaBytes: 256 * 1024 };
@@ -61,7 +54,7 @@ test("a promotion names the differences from the source's last settings", async 
   await caughtUp();
   await target.run('SETTINGS SET maxmemory-prefixes c');
   progress.lines.length = 0;
-  const importer = ended().catch(expectReplaced);
+  const importer = ended();
   await promote({ ...sides, isForced: true }, progress);
   await importer;
   expect(progress.lines.filter((line) => line.includes('in the source'))).toEqual([
@@ -107,7 +100,7 @@ test('a standby above its lower quota stops a switch-over, and a promotion says 
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
     /no cut-over: \S+ refuses new data .*`kv config set quota 1MiB /,
   );
-  const importer = ended().catch(expectReplaced);
+  const importer = ended();
   await promote({ ...sides, isForced: true }, progress);
   await importer;
   expect(progress.lines.join('\n')).toMatch(/^note: \S+ refuses new data/m);

@@ -68,10 +68,6 @@ export async function start(from: number | LoneNode, to: number | LoneNode) {
   return { source, target, progress, sides, follow, caughtUp, differences, miss, ended };
 }
 
-/** For `catch`: an importer that looks during a promotion finds itself replaced. Other errors fail the test. */
-export const expectReplaced = ({ message }: Error): void =>
-  expect(message).toMatch(/^another importer has taken over/);
-
 /** Runs `step` when `fence` is about to send its first FOLLOW command of that name. */
 export function beforeChange(fence: Fence, name: string, step: () => Promise<unknown>): void {
   const { change } = Fence.prototype;

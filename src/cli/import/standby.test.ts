@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
-import { expectReplaced, start, TIMEOUT_MS } from '../../backup/testing/standby-stage.ts';
+import { start, TIMEOUT_MS } from '../../backup/testing/standby-stage.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { standbyOf } from '../../operator/standby/own-view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
@@ -93,7 +93,7 @@ test.each([{ cutOver: true }, { promote: true, force: true }] as const)(
   async (flags) => {
     const { source, target, follow, ended } = await start(1, 1);
     await follow();
-    await Promise.all([step(source, target, flags), ended().catch(expectReplaced)]);
+    await Promise.all([step(source, target, flags), ended()]);
     await expect(step(source, target, { follow: true, sparesSuccessor: true })).rejects.toThrow(
       /has taken over from/,
     );
@@ -107,7 +107,7 @@ test.each([{ cutOver: true }, { promote: true, force: true }] as const)(
       const running = step(source, target, again, progress);
       await Promise.race([running, progress.untilSaid(/^caught up/)]);
       expect(progress.lines.join()).toContain('had taken over');
-      await Promise.all([step(source, target, flags), running.catch(expectReplaced)]);
+      await Promise.all([step(source, target, flags), running]);
     }
   },
 );
@@ -140,6 +140,6 @@ test('a wrong address does not promote a standby whose importer reaches the sour
   await Promise.all([source.client.close(), sides.old.close()]);
   await source.stop();
   await until(() => !view().isSourceUp);
-  await Promise.all([fromCluster(url, flags, new Transcript()), ended().catch(expectReplaced)]);
+  await Promise.all([fromCluster(url, flags, new Transcript()), ended()]);
   await target.run('SET a 1');
 });

@@ -8,7 +8,6 @@ import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
 import {
   allOfEtcd,
   etcd,
-  expectReplaced,
   numbers,
   putEtcd,
   start,
@@ -60,7 +59,7 @@ function direction(from: LoneNode, to: LoneNode) {
     async follow(open: () => Promise<unknown>): Promise<void> {
       const running = step({ follow: true });
       await Promise.race([running, progress.untilSaid(/^caught up/)]);
-      await Promise.all([open(), running.catch(expectReplaced)]);
+      await Promise.all([open(), running]);
     },
   };
 }

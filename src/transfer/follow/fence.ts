@@ -1,5 +1,6 @@
 /** The cluster that follows a source, as the FOLLOW commands show and change it (ADR 0073). */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ApexClient, ApexError, type Result } from '../../../clients/js/apex_kv.mjs';
 import { EXIT } from '../../base/exit.ts';
 import { type Access, clientOptionsOf } from '../../client/access.ts';
@@ -19,6 +20,8 @@ import { type ComparisonState, comparisonIn } from '../../core/switch-over/marks
 import {
   fieldsIn,
   type GroupStatus,
+  isFollowing,
+  isOfPromotion,
   type Statuses,
   standingOf,
   statusIn,
@@ -30,23 +33,19 @@ import { declarationsAt, sendingTo } from '../search-indexes.ts';
 import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
 import { askingBy, converse, waitingOn } from '../talk.ts';
-import { throwFailure } from '../writer.ts';
+import { TooLarge, throwFailure } from '../writer.ts';
 
 /** After these errors the outcome is unknown, so a repeatable request is sent again. */
 const REPEATED_AFTER = ['SESSION_EXPIRED', 'APPLIED_RESULT_DROPPED'];
 const ATTEMPTS_MAX = 3;
+const PROMOTION_PATIENCE_MS = 30_000;
+const POLL_MS = 100;
 const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
 export const RAISE_TEXT = `Upgrade every node, then run \`kv config set feature-level ${FEATURE_LEVEL_MAX}\``;
 const NEEDS_HIGHER_LEVEL = `needs a higher feature level for this step. ${RAISE_TEXT}.`;
 
-/** A request exceeds a limit of one transaction. Its halves may fit. */
-export class TooLarge extends TransferFailure {
-  readonly code = 'TRANSACTION_TOO_LARGE';
-
-  constructor(detail: string) {
-    super(EXIT.ERROR, `a change in the source is too large for the cluster: ${detail}`);
-  }
-}
+const tooLarge = (detail: string): TooLarge =>
+  new TooLarge(EXIT.ERROR, `a change in the source is too large for the cluster: ${detail}`);
 
 /** A request that must not run twice has ended, and may have run. */
 class Unconfirmed extends Error {}
@@ -177,11 +176,20 @@ export class Fence {
   }
 
   /**
-   * Whether the cluster still follows, which ends with a cut-over. It throws if another importer
+   * Whether the cluster still follows, which ends with a cut-over or a promotion. It throws if another importer
    * has taken over.
    */
   async isFollowing(importer: string): Promise<boolean> {
-    const statuses = await this.statuses();
+    let statuses = await this.statuses();
+    // A promotion locks the importer out a moment before it opens the cluster.
+    const endAt = performance.now() + PROMOTION_PATIENCE_MS;
+    while (statuses.every(isFollowing) && statuses.some(isOfPromotion)) {
+      if (performance.now() > endAt) {
+        const cause = `a promotion has begun in ${this.name}, and has not ended`;
+        throw new TransferFailure(EXIT.ERROR, `${cause}. If it was interrupted, repeat it.`);
+      }
+      statuses = await sleep(POLL_MS).then(() => this.statuses());
+    }
     // A cut-over and a promotion leave a record.
     if (statuses.some(({ phase }) => phase === 'none')) {
       const cause = `${this.name} has no record of this import, as after it was emptied or put back to an older copy.`;
@@ -230,14 +238,14 @@ export class Fence {
 
   /** Sends an encoded list of commands. Throws TransferFailure or AccessError. */
   async call(bytes: Uint8Array, isRepeatable = true): Promise<Result> {
-    if (bytes.length > PAYLOAD_BYTES_MAX) throw new TooLarge('it exceeds 16 MiB.');
+    if (bytes.length > PAYLOAD_BYTES_MAX) throw tooLarge('it exceeds 16 MiB.');
     for (let attempt = 1; ; attempt++) {
       try {
         // `callAll` would encode each word again, and take one database for all commands.
         return await this.#client.callEncoded(bytes);
       } catch (error) {
         const { code, detail } = error instanceof ApexError ? error : { code: '', detail: '' };
-        if (code === 'TRANSACTION_TOO_LARGE') throw new TooLarge(detail);
+        if (code === 'TRANSACTION_TOO_LARGE') throw tooLarge(detail);
         if (code === 'FEATURE_LEVEL_TOO_LOW') throw this.#levelFailure();
         if (code === 'RESTORING') {
           throw new TransferFailure(EXIT.UNAVAILABLE, `cannot use ${this.name}: ${code} ${detail}`);

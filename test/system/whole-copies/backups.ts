@@ -15,7 +15,7 @@ import {
 } from './judge.ts';
 import { type Reading, readKeys } from './reading.ts';
 import type { Store } from './store.ts';
-import type { Route, Trial } from './trial.ts';
+import { AMPLE_BYTES, type Route, type Trial } from './trial.ts';
 
 /** Restores into a new cluster, and follows the advice of each refusal that the source calls for. */
 async function restore(trial: Trial, source: Reading, ...args: string[]) {
@@ -146,7 +146,14 @@ export const UNDO: Route = {
     const [undo, usual] = [await undoOf(trial, source, place), ruleOf(PATHS.undo)];
     const leased = gapsIn(before, usual);
     if (leased.length > 0) demandNamed(await trial.kv(...undo, '--dry-run'), leased);
-    await trial.succeed(...undo, ...(leased.length > 0 ? ['--allow-missing=leased-keys'] : []));
+    const accepted = leased.length > 0 ? [...undo, '--allow-missing=leased-keys'] : undo;
+    const run = await trial.kv(...accepted);
+    // An undo writes as any client does, so it cannot use the margins that a full cluster had used.
+    if (trial.isTight && run.status !== 0) {
+      demandRefusal(run, /quota is (used up|full)|QUOTA_EXCEEDED/);
+      await trial.setQuota(source, AMPLE_BYTES);
+      await trial.succeed(...accepted);
+    } else demandSuccess(run);
     if (ofEtcd !== null) await trial.succeed('restore', place, ...ofEtcd, '--nodes', nodes);
     await stopWrites?.();
     const fresh = await readKeys(client, 'fresh:*');

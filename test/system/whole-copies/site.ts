@@ -106,6 +106,14 @@ export class Site {
       });
   }
 
+  /** What a standby has stored of its source's history. It changes with each step that the standby takes. */
+  get positions(): string {
+    return this.#stores
+      .flatMap((store) => [...marksIn(followRecordOf(store).position).values()])
+      .map(({ offset }) => offset)
+      .join();
+  }
+
   /** Ends the importer as another one would, which begins a new attempt in each group. */
   async lockOutImporter(): Promise<void> {
     const fence = await Fence.open(

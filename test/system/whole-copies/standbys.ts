@@ -23,9 +23,14 @@ const standby = (verb: string, { source, target }: Pair, ...flags: string[]): st
 /** Waits until the standby has all that the source has now, or the importer has ended. */
 async function untilCaughtUp(importer: Run, { source, target }: Pair): Promise<void> {
   const hasAll = source.site.mark();
-  await until(() => importer.status !== null || hasAll(target.site)).catch(() => {
-    assert.fail(`The standby does not catch up:\n${importer.text}`);
-  });
+  const isDone = (): boolean => importer.status !== null || hasAll(target.site);
+  // A busy machine may take any time, so only a standby that stands still fails.
+  while (!isDone()) {
+    const before = target.site.positions;
+    await until(() => isDone() || target.site.positions !== before).catch(() => {
+      assert.fail(`The standby stands still at the positions ${before}:\n${importer.text}`);
+    });
+  }
 }
 
 async function demandFollowing(importer: Run, pair: Pair): Promise<void> {

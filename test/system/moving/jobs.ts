@@ -11,7 +11,7 @@ import { CLIENTS, installPackages } from '../redis/install.ts';
 import { withMaster } from './following.ts';
 import { grownShape, Move } from './move.ts';
 
-const FILLING = "for n = 1, ARGV[1] do redis.call('SET', 'other:' .. n, 'value ' .. n) end";
+const FILLING = "for n = 1, ARGV[1] do redis.call('SET', 'cache:' .. n, 'value ' .. n) end";
 
 /** The program test/redis-clients/moving-jobs.mjs. */
 class Jobs {

@@ -28,10 +28,9 @@ export interface Extras {
 
 /** The larger cluster, as the manual forms it. */
 export function grownShape(size: number): ClusterOptions {
-  const [, groups, tagPatterns] =
-    /^\$ kv serve … --groups (\d+) --tag-patterns '(.*)'$/m.exec(MANUAL) ?? [];
-  demand(tagPatterns !== undefined, 'the manual forms no cluster');
-  return { size, flags: ['--groups', groups!, '--tag-patterns', tagPatterns] };
+  const flags = /^\$ kv serve … (--groups .*)$/m.exec(MANUAL)?.[1];
+  demand(flags !== undefined, 'the manual forms no cluster');
+  return { size, flags: flags.split(' ') };
 }
 
 export class Move implements Disposable {

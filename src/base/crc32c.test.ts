@@ -77,7 +77,7 @@ describe('an accelerated implementation', () => {
 
   test('is used for long inputs only and gives the same results', () => {
     const asked: number[] = [];
-    const lengths = [0, 20, 255, 256, 1_999];
+    const lengths = [0, 20, 159, 160, 1_999];
     const own = lengths.map((length) => crc32c(bytes, 1, 1 + length, 5));
     accelerateCrc32c((source, from, to, seed) => {
       asked.push(to - from);
@@ -85,7 +85,7 @@ describe('an accelerated implementation', () => {
     });
     asked.length = 0;
     expect(lengths.map((length) => crc32c(bytes, 1, 1 + length, 5))).toEqual(own);
-    expect(asked).toEqual([256, 1_999]);
+    expect(asked).toEqual([160, 1_999]);
     expect(() => crc32c(bytes, 1, 2_001)).toThrow('out of bounds');
   });
 

@@ -110,7 +110,10 @@ function isAsFull(source: Memory, target: Memory): boolean {
     return false;
   const [there, here] = [tightestOf(source), tightestOf(target)];
   const sourceExcess = (Math.max(0, there.bytes - there.limit) * from) / to;
-  return here.bytes <= here.limit * (1 + OWN_RECORDS_SHARE) + sourceExcess;
+  // A search index that waits for room in the source is built further in a standby, up to a second quota.
+  const isRefusingAlike = !evicts(target) && from === to && there.bytes >= there.limit;
+  const share = isRefusingAlike && here.subject === there.subject ? 1 : OWN_RECORDS_SHARE;
+  return here.bytes <= here.limit * (1 + share) + sourceExcess;
 }
 
 export const evictsAlike = (source: Memory, target: Memory): boolean =>

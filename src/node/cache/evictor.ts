@@ -77,8 +77,10 @@ function foresee({ summary }: CacheView, group: Group, evictor: Evictor, entry: 
 export function evictExcess(node: CacheView, group: Group): number {
   const evictor = evictorOf(group);
   if (evictor === null || evictor.sweep.chosen.size > CHOSEN_MAX) return Number.POSITIVE_INFINITY;
+  evictor.wasRefused = false;
   makeRoom(node, group, evictor, { bytes: 0, entryBytes: 0 });
-  const isUnfinished = visitsLeft(node) <= 0 && evictor.backOff === null;
+  // After a refusal, only a commit or more disk space helps, and either brings a turn.
+  const isUnfinished = visitsLeft(node) <= 0 && evictor.backOff === null && !evictor.wasRefused;
   return isUnfinished ? node.now + 1 : Number.POSITIVE_INFINITY;
 }
 
@@ -230,6 +232,7 @@ function propose(
   const outcome = hasSpaceFor(node, bytes.length + entryBytes)
     ? stepRaft(node, group, { kind: 'propose', entryKind, count, bytes, wall: node.wall })
     : null;
+  evictor.wasRefused = outcome?.kind !== 'accepted';
   if (outcome?.kind === 'accepted') {
     const { index } = outcome;
     addInFlight(evictor, { index, bytes: 0 - victims.bytes, victims: victims.ids, written: NONE });

@@ -68,6 +68,8 @@ export class Evictor {
   last: { readonly index: number; readonly isExhausted: boolean } | null = null;
   /** Whether the stored data exceeds the target, without counting the entries in flight. */
   isOver = false;
+  /** Raft or the disk had no room for this turn's entry of victims. */
+  wasRefused = false;
   /** When the leader last chose victims. */
   choseAt = 0;
   backOff: BackOff | null = null;

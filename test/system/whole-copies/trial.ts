@@ -183,7 +183,8 @@ export class Trial {
     if (!this.isTight) return;
     const { client } = source.site;
     this.#quotaBytes = Math.max(source.site.fullestBytes + 16 * 1024, TIGHT_BYTES_MIN);
-    await client.call(['CONFIG', 'SET', 'quota', this.#quotaBytes]);
+    // CONFIG SET would return before every group has the quota, and the fillers would exceed it.
+    await this.setQuota(source, this.#quotaBytes);
     for (let [n, bytes] = [0, 256 * 1024]; bytes >= 256; n++) {
       const [reply] = await client.offer([['SET', `{a}filler:${n}`, 'f'.repeat(bytes)]]);
       if (reply instanceof Refused) bytes /= 4;

@@ -312,7 +312,10 @@ async function poorStandby(machines: Machines): Promise<void> {
   await expect(doctor, [['SOURCE_SILENT', null, /from east/]]);
   report = 'REPORT 0 east 1 90000';
   await expect(doctor, [['STANDBY_LAGS', null, /behind east/]]);
-  await follow('APPLY 0 one 1 2 [["0","east",7,0,{"hasDiverged":true}]]');
+  report = 'REPORT 0 east 1 0';
+  await follow('APPLY 0 one 1 2 [["0","east",6,0,{"obstacles":[{"text":"full"}]}]]');
+  await expect(doctor, [['STANDBY_UNFIT', null, /lacks data of east/]]);
+  await follow('APPLY 0 one 2 3 [["0","east",7,0,{"hasDiverged":true}]]');
   await expect(doctor, [['SOURCE_DIVERGED', null, /east has gone back/]]);
   clearInterval(timer);
   link.close();

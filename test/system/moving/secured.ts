@@ -71,8 +71,10 @@ async function fromCluster(source: Cluster, target: Cluster): Promise<void> {
   await move.follow();
   await kv(source, ['shop', 'sale'], 'SET', 'shop:last', '3');
   assert.match(await move.step('--compare'), /compared 3 keys; 0 differ/);
-  // The cut-over counts the source's keys without a right to read them.
+  // The cut-over compares the source's keys, so it needs the right to read them.
   await kv(source, admin, 'ACL', 'SETUSER', 'mover', 'on', '>van', '+@admin', '+@backup');
+  demandEnd(await moveAs('mover', 'van').try('--cut-over'), EXIT.ERROR, /not compared.*NOPERM/);
+  await kv(source, admin, 'ACL', 'SETUSER', 'mover', '~*', '+@read', '+select');
   await moveAs('mover', 'van').step('--cut-over');
   assert.equal(await move.ended(), 0, move.said);
   assert.match(await kv(target, ['shop', 'sale'], 'GET', 'shop:last'), /3/);

@@ -45,7 +45,7 @@ export interface KeyNotes {
   readonly onTooLong: (text: string) => void;
 }
 
-/** Whoever may read a standby's status gets these texts, so they name no key. */
+/** Every user who may read a status gets these texts, so they name no key. */
 export function gapsOf(databases: readonly MirroredKeys[]): Gap[] {
   const gaps = (part: Gap['part'], kind: 'oversized' | 'strays', text: string): Gap[] => {
     const count = databases.reduce((sum, keys) => sum + keys[kind].size, 0);
@@ -186,7 +186,7 @@ export class MirroredKeys {
     const [before, after] = [this.#images.get(name), imageOf(value)];
     if (after === null) this.#images.delete(name);
     else this.#images.set(name, after);
-    // A key that has lost an element is written anew, which shows whether it still has that.
+    // A key that has lost an element is written again, which shows whether it still has that.
     const edits =
       !this.oversized.delete(name) && before && after && editsOf(key, value, before, after);
     if (edits) {

@@ -24,6 +24,7 @@ import { readRefusal } from '../client/refusals.ts';
 import { accessErrorOf } from '../client/resp-login.ts';
 import type { Words } from '../core/features/talk.ts';
 import { KEY_BYTES_MAX } from '../core/types.ts';
+import { printable } from '../terminal/quoting.ts';
 import { Batcher, refusalIn } from './batcher.ts';
 import { CollectionCommands, KEY, type Template } from './commands.ts';
 import { isPassing, TransferFailure } from './failure.ts';
@@ -135,7 +136,10 @@ export class Upload {
     if (this.#string !== null) return await putString(this.#client, this.#to, this.#string, expiry);
     const { key } = this.#to;
     const last = [...this.#commands.last(), expiring(expiry)];
-    if (this.#growing === null) return await this.#replace([['DEL', KEY], ...this.#first, ...last]);
+    if (this.#growing === null) {
+      const whole: Template[] = [['DEL', KEY], ...this.#first, ...last];
+      return await this.#replace(whole).catch((error) => this.#giveUp(error));
+    }
     if (this.#isRefused) return false;
     const { key: grown, batcher } = this.#growing;
     try {
@@ -170,7 +174,9 @@ export class Upload {
     } catch (failure) {
       const isStaged = this.#growing?.key !== this.#to.key;
       if (isStaged && !isPassing(failure)) await Promise.allSettled([this.abandon()]);
-      throw failure;
+      if (!(failure instanceof TooLarge)) throw failure;
+      // The sizes have been checked, so only the limit on indexing is left.
+      throw new TooLarge(failure.exit, tooMuchToIndex(this.#to.key));
     }
   }
 
@@ -280,6 +286,9 @@ const PROBE: Template = ['RENAME', KEY, KEY];
 const [LEASE_SUFFIX, ASIDE_SUFFIX] = [Buffer.from(':lease'), Buffer.from(':aside')];
 const STAGED_IS_GONE =
   'a large key was deleted, evicted or had expired before it was complete. In a full cache, raise `maxmemory`.';
+
+const tooMuchToIndex = (key: Uint8Array): string =>
+  `the cluster's search indexes cannot take the key ${printable(key)} in one request. Drop them with FT.DROPINDEX, and import again: an import declares its source's indexes after the keys.`;
 
 const withKey = (command: Template, key: Uint8Array): Words => command.map((word) => word ?? key);
 

@@ -106,9 +106,19 @@ async function importAll(trial: Trial, file: string, misfits: readonly Item[]): 
   if (run.status !== 0 && trial.notes.limits.has('an index whose build waits for room')) {
     demandRefusal(run, /search index \S+ is built only in part/);
     await trial.setQuota(target, AMPLE_BYTES);
-    await trial.succeed(...words);
+    await importBesideIndexes(trial, target, words);
   } else demandSuccess(run);
   return target;
+}
+
+/** The target has its indexes by now, so it refuses a key that its source has indexed only in a build. */
+async function importBesideIndexes(trial: Trial, { site }: Store, words: readonly string[]) {
+  const run = await trial.kv(...words);
+  if (run.status === 0) return;
+  demandRefusal(run, /cannot take the key \S+ in one request. Drop them with FT.DROPINDEX/);
+  for (const name of await site.client.call<string[]>('FT._LIST'))
+    await site.client.call(['FT.DROPINDEX', name]);
+  await trial.succeed(...words);
 }
 
 function routeOf({ name, file: fileName, holds }: Format): Route {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
+import { until } from '../../../src/runtime/testing/cluster.ts';
 import { Refused } from './client.ts';
 import { PAGE } from './edits.ts';
 import {
@@ -193,9 +194,12 @@ export class Trial {
     if (!search) return;
     await client.offer(['DEL {a}long:3']);
     await pen.send('FT.CREATE {a}waiting PREFIX 1 {a} SCHEMA text TEXT');
-    await sleep(20);
-    if (JSON.stringify(await pen.send('FT.INFO {a}waiting')).includes('quota is full'))
-      this.notes.limits.add('an index whose build waits for room');
+    await until(async () => {
+      const info = JSON.stringify(await pen.send('FT.INFO {a}waiting'));
+      const waits = info.includes('quota is full');
+      if (waits) this.notes.limits.add('an index whose build waits for room');
+      return waits || !/"percent_indexed","?0/.test(info);
+    });
   }
 
   /** Repeats `step` until the result is called. It runs at least `least` times. */

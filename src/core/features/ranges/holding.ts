@@ -48,6 +48,17 @@ function* listNames(ask: Ask): Talk<Map<string, string> | null> {
   return new Map(items.map((it) => [`${textIn(it.items[3]!)} ${textIn(it.items[1]!)}`, '']));
 }
 
+function coversAny(
+  { database, prefix }: { readonly database: number; readonly prefix: Uint8Array },
+  names: Iterable<KeyName>,
+): boolean {
+  for (const name of names) {
+    const start = name.key.subarray(0, prefix.length);
+    if (name.database === database && equalBytes(start, prefix)) return true;
+  }
+  return false;
+}
+
 /** A flush keeps these indexes. So somebody may have removed a missing one on purpose, and it is only a gap. */
 function* missIndexesOf(
   state: StoreState,
@@ -56,9 +67,7 @@ function* missIndexesOf(
 ): Talk {
   const held = declaredIn(state).length === 0 ? null : yield* listNames(target.ask);
   for (const index of declaredIn(state).filter((it) => !held?.has(nameOf(it)))) {
-    const isCovered = ({ database, key }: KeyName): boolean =>
-      database === index.database && equalBytes(key.subarray(0, index.prefix.length), index.prefix);
-    if (!Iterator.from(keys()).some(isCovered)) continue;
+    if (!coversAny(index, keys())) continue;
     const name = `the index of ${target.printable(index.prefix)} in database ${index.database}`;
     const text = `the cluster ${held ? 'lacks' : 'may lack'} ${name}. INDEX ADD declares it`;
     target.miss({ part: RANGE_INDEXES, text });

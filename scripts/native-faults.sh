@@ -73,9 +73,9 @@ try() { # disk, name, fault, expected
   [ "$(ask SET "before-$2" kept)" = OK ] || complain 'a write before the fault'
   inject "$3"
   local answer value=fault
-  # The native disk writes small flushes with O_DSYNC; only a large one calls fdatasync.
-  [ "$2" != sync-only ] || value=$(printf '%0100000d' 0)
-  answer=$(ask SET "during-$2" "$value")
+  # The native disk writes flushes of up to 4 MiB with O_DSYNC; only a larger one calls fdatasync.
+  [ "$2" != sync-only ] || value=$(printf '%05000000d' 0)
+  answer=$(printf %s "$value" | ask -x SET "during-$2")
   if [ "$4" = ends ]; then
     if [ "$answer" = OK ]; then
       complain 'a write was acknowledged that no disk had taken'

@@ -189,12 +189,15 @@ export const GOING_BACK: Route = {
     const copied = await (isPromoted
       ? promote(trial, pair, importer, false)
       : switchOver(trial, pair, importer));
+    const underWay = old.heldQueues;
     if (isPromoted) await trial.load(old)();
     const [back, file, held] = [
       { source: active, target: old },
       trial.pathOf('saved.jsonl'),
       await old.read(),
     ];
+    // The standby got these pops, and has put their jobs back. A later confirmation here is no lost write.
+    for (const label of underWay) held.delete(label);
     // Workers finish the jobs that have come back. None of them may return a second time.
     for (const database of [0, 2]) {
       const jobs = await active.site.client.callIn<string[]>(database, 'KEYS jobs:*');

@@ -64,8 +64,9 @@ export class Store {
     return reading;
   }
 
-  get holdsPops(): boolean {
-    return this.#queues.size > 0;
+  /** The labels of the queues that have elements under way to a worker. */
+  get heldQueues(): string[] {
+    return [...this.#queues.keys()];
   }
 
   /** Runs each pop on a connection that stays silent afterwards, so that the cluster holds its elements. */

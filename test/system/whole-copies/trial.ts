@@ -263,7 +263,7 @@ export class Trial {
   async read(source: Store): Promise<Reading> {
     const reading = await source.read();
     for (const { part, type } of reading.values()) this.contents.add(part).add(type);
-    if (source.holdsPops) this.contents.add('popped elements');
+    if (source.heldQueues.length > 0) this.contents.add('popped elements');
     return reading;
   }
 

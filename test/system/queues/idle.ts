@@ -47,6 +47,8 @@ export async function idle(cluster: Cluster, seconds: number): Promise<string> {
     // An election adds an entry, so the time starts again.
     for (let isCalm = false; !isCalm; ) {
       await insist(cluster, 1, 'DEL', 'idle:none');
+      // The confirmation of an earlier test's last pop may still be under way.
+      await sleep(1000);
       const before = await position(cluster);
       await sleep(seconds * 1000);
       const after = await position(cluster);

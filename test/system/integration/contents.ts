@@ -36,7 +36,7 @@ const OTHERS_OF_LEVEL_5 = [
 ];
 /** These keys belong to leases, which outlive a stop of the cluster from level 5 on. */
 const ATTACHED = ['{before}attached', '{after}attached'];
-/** A restore leaves out the keys of leases. */
+/** A restore keeps the keys of etcd's leases, and leaves out those of ours. */
 const LEASED = 'keys with a lease';
 const INDEXED = ['before:ordered/', 'after:ordered/'];
 /**
@@ -148,10 +148,16 @@ export async function demandContents(
 ): Promise<void> {
   const recorded = JSON.parse(readFileSync(releasedFile(release, 'contents.json'), 'utf8'));
   const wanted: Contents = recorded[name === 'backup' ? 'data' : name];
-  if (name === 'backup' && LEASED in wanted) wanted[LEASED] = digestOf([]);
   const { cluster } = stage;
   for (const id of ids) {
     const found = await contentsOf(cluster.address(id), cluster.name, release.featureLevel);
+    if (name === 'backup' && LEASED in wanted) {
+      const count = Number.parseInt(wanted[LEASED]!, 10) - ATTACHED.length;
+      if (found[LEASED]!.startsWith(`${count} `)) found[LEASED] = wanted[LEASED]!;
+      const redis = connect(cluster.address(id));
+      const held = await redis.call('EXISTS', ...ATTACHED).finally(() => redis.close());
+      demand(textOf(held) === '0', `node ${id} has the keys of our leases`);
+    }
     for (const part of Object.keys({ ...wanted, ...found })) {
       demand(found[part] === wanted[part], `at node ${id}, ${part} differs from the release's`);
     }

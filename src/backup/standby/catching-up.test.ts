@@ -89,7 +89,9 @@ test('after a death halfway, it goes on from the last whole state, and can be pr
   expect(await differences()).toEqual([]);
 
   await dieHalfway('b');
-  await promote({ ...sides, isForced: false }, progress);
+  await expect(promote({ ...sides, isForced: false }, progress)).rejects.toThrow(
+    /not whole.*takes writes all the same/,
+  );
   expect(progress.lines.at(-2)).toMatch(
     /standby has the earlier entries, and a part of those up to/,
   );

@@ -115,7 +115,8 @@ export async function archive({ source, keys, timeoutMs }: Trial): Promise<void>
 
 export async function exportLines(trial: Trial): Promise<void> {
   const path = trial.source.pathOf('keys.jsonl');
-  await kv('export', path, '--nodes', listOf(trial.source.nodes), timeoutOf(trial));
+  const nodes = listOf(trial.source.nodes);
+  await kv('export', path, '--allow-missing=etcd-keys', '--nodes', nodes, timeoutOf(trial));
   const lines = readFileSync(path, 'utf8').split('\n').filter(Boolean);
   expect(lines.map((line) => JSON.parse(line).key).sort()).toEqual(ofRedis(trial.keys));
 }

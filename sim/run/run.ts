@@ -197,8 +197,7 @@ class Run {
     this.#workloads = [
       new HeavyClients(world, this.#scenario.reachable),
       new PubSubClients(this.#scenario),
-      queues,
-      new QueueClients(this.#scenario, queues),
+      ...(config.workload.clients > 0 ? [queues, new QueueClients(this.#scenario, queues)] : []),
       ...(config.isTuned ? [new SettingsClient(this.#scenario)] : []),
       this.#cache,
       this.#mixed,

@@ -14,6 +14,7 @@ const PAGES = [
   'nodes.ts',
   'clients.ts',
   'direct-reads.ts',
+  '../invariants/waiter-order.ts',
   '../../swim/world.ts',
   '../../moves/importer.ts',
   '../../moves/leg.ts',

@@ -104,6 +104,10 @@ export interface NodeConfig extends RaftTuning {
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
   readonly regionBytes: number;
+  /** What the stores of all groups should keep in memory. Above it, old values leave for files. */
+  readonly storeMemoryBytesMax: number;
+  /** A shorter value always stays in memory. */
+  readonly coldValueBytesMin: number;
   readonly expiredPerEntryMax: number;
   readonly preimageBytesMax: number;
   /** The old states that may stay in memory while snapshots load, over all groups (snapshots/install.ts). */
@@ -215,6 +219,8 @@ export const NODE_DEFAULTS = {
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,
+  storeMemoryBytesMax: Number.MAX_SAFE_INTEGER,
+  coldValueBytesMin: 256,
   expiredPerEntryMax: 256,
   preimageBytesMax: 64 * MIB,
   oldStateBytesMax: 16 * MIB,

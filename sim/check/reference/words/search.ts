@@ -8,7 +8,11 @@ import {
   writeSearchCatalog,
 } from '../../../../src/core/features/search/definitions/catalog.ts';
 import { placementFault } from '../../../../src/core/features/search/definitions/changes.ts';
-import type { Definition } from '../../../../src/core/features/search/definitions/definition.ts';
+import {
+  type Definition,
+  type Format,
+  formatAt,
+} from '../../../../src/core/features/search/definitions/definition.ts';
 import { readDefinition } from '../../../../src/core/features/search/definitions/schema.ts';
 import type { Analysis } from '../../../../src/core/features/search/index/analysis.ts';
 import { tagsStart, unescaped } from '../../../../src/core/features/search/index/cells.ts';
@@ -53,11 +57,11 @@ function documentsOf(draft: Draft, index: Definition): Map<string, Analysis> {
 }
 
 /** It gets the lowest id that no index has, or has had when the request began. */
-function define(draft: Draft, words: readonly string[]): Definition {
+function define(draft: Draft, words: readonly string[], format: Format): Definition {
   const catalogs = [catalogOf(draft), catalogIn(draft.textBefore(SEARCH_RECORD, CATALOG))];
   const ids = catalogs.flatMap(({ indexes }) => indexes.map(({ id }) => id));
   const id = [...ids.keys(), ids.length].find((free) => !ids.includes(free))!;
-  const definition = readDefinition(id, words);
+  const definition = readDefinition(id, words, format);
   return typeof definition === 'string' ? refuse(definition) : definition;
 }
 
@@ -80,14 +84,14 @@ function checkPlacement(draft: Draft, index: Definition): void {
 
 const create: Run = (draft, name, ...rest) => {
   if (findIndex(draft, name) !== undefined) refuse('Index already exists');
-  const index = define(draft, [name, ...rest]);
+  const index = define(draft, [name, ...rest], formatAt(draft.settings.featureLevel));
   checkPlacement(draft, index);
   return change(draft, { indexes: [...catalogOf(draft).indexes, index] });
 };
 
 const alter: Run = (draft, name, _schema, _add, ...added) => {
   const old = indexAt(draft, name);
-  const altered = define(draft, [...old.words, ...added]);
+  const altered = define(draft, [...old.words, ...added], old.format);
   const indexes = catalogOf(draft).indexes.map((it) => (it.id === old.id ? altered : it));
   return change(draft, { indexes });
 };

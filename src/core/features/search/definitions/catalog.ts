@@ -5,7 +5,7 @@
 import { assert } from '../../../../base/assert.ts';
 import { asciiBytes } from '../../../../base/text.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import type { Definition } from './definition.ts';
+import { type Definition, FORMAT } from './definition.ts';
 import { readDefinition } from './schema.ts';
 
 export const SEARCH_RECORD = asciiBytes('search');
@@ -32,10 +32,19 @@ export const indexNamed = ({ indexes }: SearchCatalog, name: string): Definition
 const lineOf = (words: readonly string[]): string =>
   `${words.map((word) => `${word.length}:${word}`).join('')}\n`;
 
+/** It follows the kind of a line whose index has the format PACKED. */
+const PACKED = '-packed';
+
+const wordsOf = (kind: string, { id, format, words }: Definition): string[] => [
+  format === FORMAT.PACKED ? kind + PACKED : kind,
+  `${id}`,
+  ...words,
+];
+
 export function writeSearchCatalog({ indexes, dropping, aliases }: SearchCatalog): Uint8Array {
   const lines = [
-    ...indexes.map(({ id, words }) => ['index', `${id}`, ...words]),
-    ...dropping.map(({ id, words }) => ['dropping', `${id}`, ...words]),
+    ...indexes.map((index) => wordsOf('index', index)),
+    ...dropping.map((index) => wordsOf('dropping', index)),
     ...[...aliases].map((pair) => ['alias', ...pair]),
   ];
   return latin1Bytes(lines.map(lineOf).join(''));
@@ -65,9 +74,10 @@ export function readSearchCatalog(record: Uint8Array | undefined): SearchCatalog
       aliases.set(first!, words[0]!);
       continue;
     }
-    const definition = readDefinition(Number(first), words);
+    const format = kind!.endsWith(PACKED) ? FORMAT.PACKED : FORMAT.PLAIN;
+    const definition = readDefinition(Number(first), words, format);
     assert(typeof definition !== 'string', 'internal', 'a stored index has invalid words');
-    (kind === 'index' ? indexes : dropping).push(definition);
+    (kind!.startsWith('index') ? indexes : dropping).push(definition);
   }
   return { indexes, dropping, aliases };
 }

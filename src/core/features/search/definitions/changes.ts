@@ -19,6 +19,7 @@ import {
   coversKey,
   DEFINITION_BYTES_MAX,
   type Definition,
+  formatAt,
   INDEXES_PER_KEY_MAX,
   NAME_BYTES_MAX,
   SEARCH_INDEXES_MAX,
@@ -118,7 +119,9 @@ export function* create(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if (definitionAt(keys, args) !== null) return out.error('Index already exists');
   const words = wordsFrom(args, 1, keys);
   const added =
-    words === null ? DEFINITION_TOO_LONG : readDefinition(searchSpaceOf(keys).freeId, words);
+    words === null
+      ? DEFINITION_TOO_LONG
+      : readDefinition(searchSpaceOf(keys).freeId, words, formatAt(keys.level));
   if (typeof added === 'string') return out.error(added);
   if (!mayAccess(keys, ACCESS.BOTH, added)) return out.error(NOT_ALL_KEYS);
   const fault = placementFault(keys, added);

@@ -4,6 +4,7 @@
  * A definition never changes. FT.ALTER replaces it by one with another id and more attributes.
  */
 
+import { SINCE } from '../../../capabilities.ts';
 import { TYPE } from '../../../commands/collection.ts';
 import { JSON_DOCUMENT } from '../../json/public.ts';
 import type { VectorOptions } from '../vectors/attribute.ts';
@@ -18,6 +19,18 @@ export const INDEXES_PER_KEY_MAX = 32;
 export const NAME_BYTES_MAX = 1024;
 /** The limit on all words of one definition together. */
 export const DEFINITION_BYTES_MAX = 64 * 1024;
+
+/**
+ * An index's format decides how its words are split and stemmed, and how its numbers and lists are stored.
+ * That holds for its documents and its queries alike. PLAIN is the format of feature level 7, and never changes.
+ */
+export const FORMAT = { PLAIN: 1, PACKED: 2 } as const;
+
+export type Format = (typeof FORMAT)[keyof typeof FORMAT];
+
+/** The format of the indexes that are created at this feature level. */
+export const formatAt = (level: number): Format =>
+  level >= SINCE.packedIndexes ? FORMAT.PACKED : FORMAT.PLAIN;
 
 export type AttributeType = 'TAG' | 'NUMERIC' | 'TEXT' | 'GEO' | 'VECTOR';
 
@@ -57,6 +70,7 @@ export interface Attribute {
 export interface Definition {
   /** It tells the index's cells from others. An index that is created later may get it again. */
   readonly id: number;
+  readonly format: Format;
   readonly name: string;
   readonly keyType: 'HASH' | 'JSON';
   /** At least one. The empty prefix covers all keys. */

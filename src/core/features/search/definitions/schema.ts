@@ -16,6 +16,8 @@ import {
   type AttributeType,
   DEFINITION_BYTES_MAX,
   type Definition,
+  FORMAT,
+  type Format,
   NAME_BYTES_MAX,
   PREFIXES_MAX,
 } from './definition.ts';
@@ -51,9 +53,11 @@ const unsupported = (what: string): string => `ERR ${what} is not supported in a
 
 class SchemaReader {
   readonly #args: Arguments;
+  readonly #format: Format;
   #at = 0;
 
-  constructor(words: readonly string[]) {
+  constructor(words: readonly string[], format: Format) {
+    this.#format = format;
     this.#args = Arguments.of(words.map(latin1Bytes));
   }
 
@@ -71,7 +75,7 @@ class SchemaReader {
       }
     }
     if (attributes.length === 0) refuse('Fields arguments are missing');
-    return { id, name, ...options, attributes, words };
+    return { id, format: this.#format, name, ...options, attributes, words };
   }
 
   /** Reads up to and including SCHEMA. */
@@ -216,11 +220,15 @@ class SchemaReader {
 export const DEFINITION_TOO_LONG = `ERR The definition of an index has at most ${DEFINITION_BYTES_MAX} bytes`;
 
 /** `words` start with the index's name. A string is the text of an error reply. */
-export function readDefinition(id: number, words: readonly string[]): Definition | string {
+export function readDefinition(
+  id: number,
+  words: readonly string[],
+  format: Format = FORMAT.PACKED,
+): Definition | string {
   const bytes = words.reduce((sum, word) => sum + word.length + 1, 0);
   if (bytes > DEFINITION_BYTES_MAX) return DEFINITION_TOO_LONG;
   try {
-    return new SchemaReader(words).definition(id, words);
+    return new SchemaReader(words, format).definition(id, words);
   } catch (error) {
     return refusalOf(error);
   }
@@ -232,7 +240,7 @@ export function withAttributes(
   old: Definition,
   added: readonly string[],
 ): Definition | string {
-  const alone = readDefinition(id, [old.name, 'ON', old.keyType, 'SCHEMA', ...added]);
+  const alone = readDefinition(id, [old.name, 'ON', old.keyType, 'SCHEMA', ...added], old.format);
   if (typeof alone === 'string') return alone;
   // A field that is named like an option would otherwise change the attribute before it.
   const first = Arguments.of([latin1Bytes(added[0]!)]);
@@ -241,5 +249,5 @@ export function withAttributes(
   ) {
     return `ERR FT.ALTER cannot add the field '${added[0]}' first, because it is named like an option`;
   }
-  return readDefinition(id, [...old.words, ...added]);
+  return readDefinition(id, [...old.words, ...added], old.format);
 }

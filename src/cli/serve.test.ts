@@ -307,12 +307,12 @@ describe('the process', () => {
   });
 
   test('exits on an oversized quota, but only before the cluster exists', async () => {
-    const flags = ['--quota', '17GiB'];
+    const flags = ['--quota', '1025GiB'];
     const refused = start(await freePort(taken), flags);
     expect((await refused.ended)[0]).toBe(EXIT.USAGE);
     expect(refused.lines().at(-1)).toMatchObject({
       code: 'BAD_SETTING',
-      msg: expect.stringContaining('more than 16GiB'),
+      msg: expect.stringContaining('more than 1TiB'),
     });
     for (const quota of [[], flags]) {
       const { child, says, ended } = start(await freePort(taken), quota);

@@ -206,6 +206,8 @@ const FIRST_LEVELS = {
   wholePages: 8,
   /** Search indexes are packed, and FT.ALTER indexes only the new fields. Older indexes are rebuilt in the background. */
   packedIndexes: 8,
+  /** A group's quota may be up to 1 TiB instead of 16 GiB. */
+  largeQuotas: 8,
 };
 
 /** The first feature level that has each capability. */

@@ -117,7 +117,7 @@ const LEVEL = { ...integer(0, 0xffff), help: 'the number of a feature level' };
 export const SETTING_ROWS = {
   quota: { name: 'quota', kind: size(1), usual: null,
     level: 0, store: 'header', restore: 'early', standby: 'own', page: 'operate/sizing.md#plan',
-    summary: 'The most data that each group stores, up to 16GiB. By default the groups share 1GiB' },
+    summary: 'The most data that each group stores, up to 1TiB, or 16GiB below feature level 8. By default the groups share 1GiB' },
   durability: { name: 'durability', kind: choice('unsafe', 'durable', 'strict'), usual: 'durable',
     level: 0, store: 'header', restore: 'early', standby: 'checked', page: 'operate/sizing.md#plan',
     summary: 'How writes are synced before they are acknowledged: not at all, in batches, or one by one' },

@@ -18,7 +18,7 @@
  *    rules of its level, so replicas agree no matter which version wrote it or when it is replayed.
  * 3. Bounds are checked before a change is proposed, to give a clear error. Apply checks them
  *    again, because it reads only the entry and the state, and trusts neither proposer nor flags.
- * 4. A requested quota is at most QUOTA_BYTES_MAX. Logs of earlier versions may have larger ones,
+ * 4. A requested quota is at most `quotaMaxAt` its level. Logs of earlier versions may have larger ones,
  *    which are still applied. node/storage/disk-space.ts keeps their states within the same bound.
  * 5. The script budget is stored in thousands, and its default as 0. Earlier versions accept only 0
  *    there, so it can differ from the default only at feature level 4. The same holds for read
@@ -47,6 +47,7 @@ import {
 } from '../base/bytes.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import { hashToHex } from '../base/hash.ts';
+import { exactSizeText } from '../base/quantities.ts';
 import type { ClusterId } from '../base/units.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from './capabilities.ts';
 import { configurationEnd, decodeConfiguration, encodeConfiguration } from './members.ts';
@@ -138,11 +139,12 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   named: USUAL_NAMED,
 };
 
-/**
- * A store can address 64 GiB. Two states coexist while a snapshot loads, and a state whose values
- * change size uses more memory than its data.
- */
-export const QUOTA_BYTES_MAX = 16 * 1024 * 1024 * 1024;
+export const QUOTA_BYTES_MAX = 2 ** 40;
+/** Without values on disk, all data and its waste must fit into the 64 GiB that a store can address. */
+export const MEMORY_QUOTA_BYTES_MAX = 16 * 2 ** 30;
+
+export const quotaMaxAt = (level: number): number =>
+  level >= SINCE.largeQuotas ? QUOTA_BYTES_MAX : MEMORY_QUOTA_BYTES_MAX;
 
 interface Bounds {
   readonly low: number;
@@ -234,9 +236,10 @@ function checkNamed({ featureLevel }: Settings, change: NamedChange): Failure | 
 }
 
 /** Returns a failure if the quota is too large to request, or null. */
-export function checkQuota(quotaBytes: number): Failure | null {
-  if (quotaBytes <= QUOTA_BYTES_MAX) return null;
-  return badSetting(`a quota of ${quotaBytes} bytes is more than 16GiB, the capacity of a group`);
+export function checkQuota(quotaBytes: number, level = FEATURE_LEVEL_MAX): Failure | null {
+  if (quotaBytes <= quotaMaxAt(level)) return null;
+  const most = exactSizeText(quotaMaxAt(level));
+  return badSetting(`a quota of ${quotaBytes} bytes is more than ${most}, the capacity of a group`);
 }
 
 /** Of several groups, the first has no keys. */

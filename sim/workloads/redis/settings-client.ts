@@ -34,7 +34,7 @@ const VALID: readonly Choice[] = [
 ];
 
 const INVALID: readonly Choice[] = [
-  ['quota', [0, 2 ** 40]],
+  ['quota', [0, 2 ** 41]],
   ['maxmemory', [2 ** 50]],
   ['etcd-reserve', [2 ** 50]],
   ['maxclients', [0, 16_001, '']],

@@ -9,7 +9,7 @@ import { standbyRoomBytes } from '../../core/engine/quota/margins.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { isSameRing } from '../../core/features/talk.ts';
 import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
-import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import { quotaMaxAt } from '../../core/settings.ts';
 import { CATALOG, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
@@ -39,7 +39,8 @@ export async function chooseQuota(job: Job, first: StoreState, status: GroupStat
   if (!isQuotaFree(first, status)) {
     return status.quota === share ? share : named(status.quota, 'the cluster keeps its own');
   }
-  if (share > QUOTA_BYTES_MAX) return named(QUOTA_BYTES_MAX, 'a group holds no more');
+  const most = quotaMaxAt(status.level);
+  if (share > most) return named(most, 'a group holds no more');
   const isSpreadAgain =
     groups > 1 && (groups !== before || ringIn(status).spreadPrefixes !== source.spreadPrefixes);
   // etcd's keys can exceed the total: by a reserve, or because they had a group of their own.
@@ -47,11 +48,11 @@ export async function chooseQuota(job: Job, first: StoreState, status: GroupStat
   const mayNotFit = isSpreadAgain || (groups === 1 && hasOtherKeys);
   const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;
   if (needed <= share) return groups === before ? share : named(share, null);
-  return named(quotaFor(needed), `the fullest group needs ${sizeText(needed)}`);
+  return named(quotaFor(needed, status), `the fullest group needs ${sizeText(needed)}`);
 }
 
-const quotaFor = (needed: number): number =>
-  Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, QUOTA_BYTES_MAX);
+const quotaFor = (needed: number, { level }: GroupStatus): number =>
+  Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, quotaMaxAt(level));
 
 const totalOf = ({ settings }: StoreState): number =>
   settings!.quotaBytes * dataGroupCount(settings!.groupCount);
@@ -78,7 +79,7 @@ export async function enlargeQuota(
   { quota, isFree }: { readonly quota: number; readonly isFree: boolean },
 ): Promise<number> {
   const groups = dataGroupCount(status.groups);
-  const raised = quotaFor(await fullestBytes(job, loaded, status));
+  const raised = quotaFor(await fullestBytes(job, loaded, status), status);
   if (raised <= quota) return quota;
   const risk = hasEqualRoom(loaded, status, quota)
     ? 'as its cluster did'

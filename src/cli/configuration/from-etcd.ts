@@ -241,7 +241,7 @@ function translateQuota(to: Translation): void {
       "The default quota is 1GiB at most, and etcd's is 2GiB: set quota if you need more.",
     );
   } else if (bytes === null || checkQuota(bytes) !== null) {
-    to.warn(quota, "etcd's keys lie in one group. Set quota to a size of up to 16GiB.");
+    to.warn(quota, "etcd's keys lie in one group. Set quota to a size of up to 1TiB.");
   } else to.carry(quota, 'quota', exactSizeText(quotaForEtcd(bytes)));
 }
 

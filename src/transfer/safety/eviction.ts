@@ -8,7 +8,7 @@ import type { StoreState } from '../../core/engine/state.ts';
 import { logicalBytes } from '../../core/engine/totals.ts';
 import { ceilingUnder } from '../../core/features/eviction/eviction.ts';
 import { dataGroupCount, type Ring } from '../../core/router/ring.ts';
-import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import { quotaMaxAt } from '../../core/settings.ts';
 import { HOME_GROUP } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
@@ -26,6 +26,7 @@ export interface Memory {
   /** The number of groups, which includes the catalog's group if there are several. */
   readonly groups: number;
   readonly policy: string | undefined;
+  readonly level: number;
   /** Bytes: the setting or 0, the quota of one group, and what the fullest group beside the home group holds. */
   readonly maxmemory: number;
   readonly quota: number;
@@ -41,11 +42,11 @@ export function memoryWith(
   { hasHome, level }: { readonly hasHome: boolean; readonly level: number },
 ): Memory {
   const groups = bytes.length;
-  if (groups === 1) return { ...limits, groups, fullest: bytes[0]! };
+  if (groups === 1) return { ...limits, level, groups, fullest: bytes[0]! };
   const fullest = Math.max(0, ...bytes.slice(hasHome ? HOME_GROUP + 1 : HOME_GROUP));
   const divisor = level >= SINCE.homeMaxmemory ? 1 : dataGroupCount(groups);
   const home = hasHome && { home: { bytes: bytes[HOME_GROUP]!, divisor } };
-  return { ...limits, groups, fullest, ...home };
+  return { ...limits, level, groups, fullest, ...home };
 }
 
 /** `states` are replicas of all groups. */
@@ -138,7 +139,8 @@ function excessOf(name: string, memory: Memory): string | null {
 
 /** The commands after which each group may hold `eachBytes`, and the home group `homeBytes`. */
 function raiseText(memory: Memory, eachBytes: number, homeBytes: number): string {
-  const inMib = (bytes: number): number => Math.ceil(Math.min(bytes, QUOTA_BYTES_MAX) / MIB);
+  const most = quotaMaxAt(memory.level);
+  const inMib = (bytes: number): number => Math.ceil(Math.min(bytes, most) / MIB);
   const [each, home] = [inMib(eachBytes), inMib(homeBytes)];
   const [quota, groups] = [Math.max(each, home), dataGroupCount(memory.groups)];
   const maxmemory = Math.max(each * groups, home * (memory.home?.divisor ?? 0));

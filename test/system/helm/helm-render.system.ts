@@ -179,7 +179,7 @@ for (const [values, reason] of [
   [{ replica: 5 }, /replica\b/],
   [{ replicas: 2 }, /replicas/],
   [{ quota: '4GiB' }, /storage.size of 17Gi/],
-  [{ quota: '17GiB' }, /at most 16GiB/],
+  [{ quota: '1025GiB' }, /at most 1TiB/],
   [{ settings: { quota: '2GiB' } }, /at the top/],
   [{ tls: { ...EXAMPLES.tls, existingSecret: 'own' } }, /not both/],
   [{ monitoring: { podMonitor: true } }, /networkPolicy.http/],

@@ -10,8 +10,8 @@
 {{- end }}
 
 {{- $quota := include "apex-kv.mib" .Values.quota | atoi }}
-{{- if gt $quota 16384 }}
-{{- fail "The quota of a group is at most 16GiB. Use several groups for more data." }}
+{{- if gt $quota 1048576 }}
+{{- fail "The quota of a group is at most 1TiB. Use several groups for more data." }}
 {{- end }}
 
 {{- $copies := mul .Values.groups (get $settings "replicas" | default 3) }}

@@ -14,8 +14,8 @@
  *                 length at    length at both ends of a free run
  *                 its first block
  *
- * The address space is the only limit here. The quota limits logical bytes, and QUOTA_BYTES_MAX is
- * well below the address space. If memory runs out, the port throws and the node stops.
+ * The address space is the only limit here, and a leader refuses growth well before it ends
+ * (`isShortOfAddresses`). If memory runs out, the port throws and the node stops.
  */
 import { assert } from '../../../base/assert.ts';
 import type { KeyLookup } from '../../../base/key-lookup.ts';
@@ -28,6 +28,10 @@ export const REGION_BYTES_MAX = 1024 * 1024 * 1024;
 export const REGION_BYTES_MIN = 64 * 1024;
 
 const UNITS_MAX = 0x1_0000_0000;
+/** Growth ends at this many allocated bytes. The rest of the addresses is for waste and writes in flight. */
+export const ALLOCATED_BYTES_MAX = (UNITS_MAX * UNIT_BYTES * 3) / 4;
+/** Growth also ends at this many bytes of regions, because their free runs may be too short to use. */
+const RESERVED_BYTES_MAX = (UNITS_MAX * UNIT_BYTES * 15) / 16;
 const BINS = 32;
 const REGIONS_FIRST = 64;
 const EMPTY = new Uint8Array(0);
@@ -107,6 +111,15 @@ export class Blocks {
   /** One more than the highest block number in use. */
   get blockLimit(): number {
     return this.#regions.length * this.blocksPerRegion;
+  }
+
+  get allocatedBytes(): number {
+    return this.reservedBytes - this.freeBlocks * BLOCK_BYTES;
+  }
+
+  /** Whether the store must not grow. It differs between replicas, so apply never asks. */
+  get isShortOfAddresses(): boolean {
+    return this.allocatedBytes >= ALLOCATED_BYTES_MAX || this.reservedBytes >= RESERVED_BYTES_MAX;
   }
 
   /** Blocks of the run that begins at `block`. */

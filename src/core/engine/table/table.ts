@@ -43,7 +43,7 @@ import type { Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
-const KEYS_RESERVED_MAX = 2 ** 27;
+const KEYS_RESERVED_MAX = 2 ** 30;
 
 const cellBytesOf = ({ bytes, valueAt }: RecordView, level: number): number =>
   quotaOfTyped(bytes, valueAt) -

@@ -49,7 +49,7 @@ export const checkRequest = (
   checkChanges(settings, changes) ??
   checkMaxMemory(settings, changes) ??
   checkEtcdReserve(settings, changes) ??
-  checkQuota(numberIn(changes, 'quotaBytes') ?? 0);
+  checkQuota(numberIn(changes, 'quotaBytes') ?? 0, settings.featureLevel);
 
 /** The command that changes one setting in its store. */
 export function wordsToSet([{ store, name }, value]: Assignment): string[] {

@@ -6,7 +6,7 @@
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';
 import { isUtf8 } from '../base/text.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
-import type { Action, Kind } from '../core/commands/audit.ts';
+import { type Action, type Kind, WORD_BYTES_MAX } from '../core/commands/audit.ts';
 import { decodeRecord, NO_ID, type TrailRecord } from '../core/features/audit/record.ts';
 import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
 import type { GroupRevision, Trail, TrailEntry } from './trail-types.ts';
@@ -87,10 +87,19 @@ function undoOf(
   // A note may have these kinds too. It has no database, and marks no moment in the groups.
   const isFlushAll = kind === 'flush' && words.join(' ') === 'FLUSHALL';
   if (database === null ? !isFlushAll : kind !== 'flush' && kind !== 'delete') return null;
-  const match = ['--match', kind === 'flush' ? '*' : typable(words[1]!)];
+  const pattern = kind === 'flush' ? '*' : deletedBy(words);
+  if (pattern === null) return null;
+  const match = ['--match', typable(pattern)];
   const db = database === null ? [] : ['--db', `${database}`];
   const before = ['--before', revisionsText(revisions)];
   return ['kv', 'restore', ARCHIVE, ...match, ...db, ...before, ...flags].map(shellWord).join(' ');
+}
+
+/** Returns the pattern of the deleted keys. Null: a dropped index had not exactly one prefix, or the record has cut it. */
+function deletedBy([command, pattern, , , prefix = '', ...others]: readonly string[]) {
+  if (command !== 'FT.DROPINDEX') return pattern!;
+  if (prefix === '' || prefix.length > WORD_BYTES_MAX || others.length > 0) return null;
+  return `${prefix.replace(/[*?[\]\\]/g, '\\$&')}*`;
 }
 
 /** A command line cannot hold every byte. `?` matches those too. */

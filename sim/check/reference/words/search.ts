@@ -42,8 +42,13 @@ export function findIndex(draft: Draft, name: string): Definition | undefined {
   return indexes.find((index) => index.name === (aliases.get(name) ?? name));
 }
 
-const indexAt = (draft: Draft, name: string): Definition =>
-  findIndex(draft, name) ?? refuse(`${name}: no such index`);
+const isFull = ({ settings }: Draft): boolean => settings.featureLevel >= SINCE.fullerSearch;
+
+function indexAt(draft: Draft, name: string): Definition {
+  const text = `${name}: no such index`;
+  const error = isFull(draft) ? `Unknown index name ${text}, index not found` : text;
+  return findIndex(draft, name) ?? refuse(error);
+}
 
 /** The documents of an index as a search sees them, in the order of their keys. */
 function documentsOf(draft: Draft, index: Definition): Map<string, Analysis> {
@@ -97,7 +102,14 @@ const alter: Run = (draft, name, _schema, _add, ...added) => {
 };
 
 const dropIndex: Run = (draft, name, ...options) => {
+  if (isFull(draft) && findIndex(draft, name) === undefined) refuse('Unknown index name');
   const index = indexAt(draft, name);
+  if (options.length > 0 && isFull(draft))
+    draft.actions.push([
+      'delete',
+      0,
+      ['FT.DROPINDEX', index.name, 'DD', 'PREFIX', ...index.prefixes],
+    ]);
   if (options.length > 0) for (const key of documentsOf(draft, index).keys()) draft.remove(key);
   const { indexes, aliases } = catalogOf(draft);
   return change(draft, {

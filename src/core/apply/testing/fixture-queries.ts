@@ -38,8 +38,8 @@ export class Session {
   /** The caller's rules. Empty: it may do everything. */
   rights = '';
 
-  constructor(config: Partial<StoreConfig> = {}) {
-    this.replica = Replica.formed({ featureLevel: SINCE.search, groupCount: 1 }, config);
+  constructor(config: Partial<StoreConfig> = {}, featureLevel = SINCE.search) {
+    this.replica = Replica.formed({ featureLevel, groupCount: 1 }, config);
   }
 
   /** Runs the commands as one request, and returns its bytes. */
@@ -82,8 +82,8 @@ const GOODS = [
 ] as const;
 
 /** The index `i` over the keys `a` to `e`. The last has only a title and a text. */
-export function shop(config: Partial<StoreConfig> = {}): Session {
-  const session = new Session(config);
+export function shop(config: Partial<StoreConfig> = {}, featureLevel = SINCE.search): Session {
+  const session = new Session(config, featureLevel);
   session.run(
     'FT.CREATE i SCHEMA title TEXT WEIGHT 5 text TEXT tags TAG INDEXMISSING price NUMERIC ' +
       'place GEO look VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2',

@@ -2,4 +2,4 @@
 
 export type { TrailRecord } from './record.ts';
 export { AUTHOR_BYTES_MAX, encodeAuthor, NO_ID } from './record.ts';
-export { type TrailListener, trailOf } from './trail.ts';
+export { noteAction, type TrailListener, trailOf } from './trail.ts';

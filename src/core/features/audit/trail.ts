@@ -55,12 +55,16 @@ export function noteFlush(state: StoreState, database: number | null): void {
 
 /** Call it when a command with the trait `audit` has written its reply. */
 export function noteCommand(state: StoreState): void {
-  const { actions } = trailOf(state);
   const { call, list, progress } = state.scratch.transaction;
   const { command, replyAt } = progress;
   const { arena } = call.out;
   if (arena.bytes[arena.start + replyAt] === ERROR_REPLY) return;
-  const action = command!.audit!(firstWords(list.args), list.database);
+  noteAction(state, command!.audit!(firstWords(list.args), list.database));
+}
+
+/** For a command with the flag AUDITED that decides by itself what to record. */
+export function noteAction(state: StoreState, action: Action): void {
+  const { actions } = trailOf(state);
   // The ring would not keep more.
   const others =
     actions.length < RECORDS_MAX ? [] : actions.filter((it) => it.kind === action.kind);

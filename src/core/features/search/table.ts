@@ -27,7 +27,7 @@ const DEFINITION_COMMANDS = commands('search', SINCE.search, [
     'Creates a search index over the hashes or JSON keys with some prefixes', BY_INDEX],
   ['FT.ALTER index SCHEMA ADD field field-type [field field-type ...]', -6, GROWS | DEFINES, NO_KEY, alter,
     'Adds attributes to a search index', BY_INDEX],
-  ['FT.DROPINDEX index [DD]', -2, FREES | SPANS_KEYS | DEFINES | COMMAND.DROPS, NO_KEY, dropIndex,
+  ['FT.DROPINDEX index [DD]', -2, FREES | SPANS_KEYS | DEFINES | COMMAND.DROPS | COMMAND.AUDITED, NO_KEY, dropIndex,
     'Drops a search index, and with DD deletes its keys', BY_INDEX],
   ['FT.ALIASADD alias index', 3, GROWS | DEFINES, NO_KEY, setAlias(false),
     'Gives a search index another name', BY_INDEX],

@@ -2,7 +2,7 @@
 import { WORK } from '../../../budget/budget.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import { type AggregateMeter, GROUPS_MAX, shown } from './limits.ts';
-import { compileReducer, type Reduction } from './reducers.ts';
+import { compileReducer, isNumeric, type Reduction } from './reducers.ts';
 import type { GroupBy } from './request.ts';
 import { type Column, Columns, type Row, type Rows, valueIn } from './rows.ts';
 import { bytesOf, Identities, isList, type Scalar, type Value } from './values.ts';
@@ -43,10 +43,11 @@ export class Grouping {
     this.#meter = meter;
     this.#keys = properties.map((name) => input.use(name));
     this.#reducers = reducers.map((it) => compileReducer(it, input, { meter, identities }));
+    const numeric = reducers.filter(isNumeric).map(({ alias }) => alias);
     for (const name of [...properties, ...reducers.map(({ alias }) => alias)]) {
       if (this.columns.byName.has(name))
         refuse(`ERR Property ${shown(name)} specified more than once`);
-      this.columns.add(name, null);
+      this.columns.add(name, null, numeric.includes(name) ? 'nan' : 'null');
     }
   }
 

@@ -222,6 +222,10 @@ const REDUCERS: ReadonlyMap<string, readonly [number, number, Reducer]> = new Ma
   ['RANDOM_SAMPLE', [2, 2, randomSample]],
 ]);
 
+/** Whether clients expect a number from it, although a group without numbers gives it no result. */
+export const isNumeric = ({ name }: Reduce): boolean =>
+  ['AVG', 'MIN', 'MAX', 'QUANTILE'].includes(upperAscii(name));
+
 /** Returns a function that starts the reducer for one more group. */
 export function compileReducer(
   { name, words }: Reduce,

@@ -1,6 +1,7 @@
 /** Reads the words of FT.AGGREGATE. Steps keep their order, and the other options may stand anywhere. */
 
 import { refusalOf, refuse } from '../../../budget/refusal.ts';
+import { FEATURE_LEVEL_MAX } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import type { CursorOptions } from '../../../commands/row.ts';
 import { OptionReader, QueryOptions, takeQueryOption } from '../query/options.ts';
@@ -47,7 +48,7 @@ export const propertyName = (word: string): string => (word[0] === '@' ? word.sl
 
 /** Its constructor may refuse. */
 export class AggregateRequest {
-  readonly query = new QueryOptions();
+  readonly query: QueryOptions;
   readonly steps: Step[] = [];
   addsScores = false;
   cursor: CursorOptions | null = null;
@@ -56,9 +57,9 @@ export class AggregateRequest {
   #nameCount = 0;
   #expressionBytes = 0;
 
-  constructor(args: Arguments) {
-    if (args.count > WORDS_MAX) refuse(`ERR FT.AGGREGATE takes at most ${WORDS_MAX} words`);
-    const reader = new OptionReader(args, 3);
+  constructor(reader: OptionReader, query: QueryOptions) {
+    if (reader.args.count > WORDS_MAX) refuse(`ERR FT.AGGREGATE takes at most ${WORDS_MAX} words`);
+    this.query = query;
     this.#reader = reader;
     while (reader.hasMore) {
       if (takeQueryOption(reader, this.query) || this.#takeOption()) continue;
@@ -185,7 +186,9 @@ export function cursorOf(args: Arguments): CursorOptions | null {
   let word = Math.min(args.count, WORDS_MAX);
   while (word > 2 && !args.is(word, 'WITHCURSOR')) word--;
   try {
-    return word > 2 ? new AggregateRequest(args).cursor : null;
+    if (word <= 2) return null;
+    return new AggregateRequest(new OptionReader(args, 3), new QueryOptions(FEATURE_LEVEL_MAX))
+      .cursor;
   } catch (error) {
     refusalOf(error);
     return null;

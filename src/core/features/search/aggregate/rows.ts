@@ -23,10 +23,14 @@ export type Rows = Iterable<Row | null>;
 /** Returns a property of the match at this position. */
 export type Load = (match: number) => Job<Value>;
 
+/** How the reply shows a computed null. Clients that read a number, such as Jedis, fail on a null. */
+export type Absence = 'left-out' | 'nan' | 'null';
+
 export interface Column {
   readonly slot: number;
   /** Null: a step computes it. */
   readonly load: Load | null;
+  readonly absence: Absence;
 }
 
 export const valueIn = (row: Row, { slot }: Column): Value => row.values[slot] ?? null;
@@ -47,8 +51,8 @@ export class Columns {
   }
 
   /** A property that exists keeps its place in the reply, and earlier steps keep its old value. */
-  add(name: string, load: Load | null): Column {
-    const column = { slot: this.#slots++, load };
+  add(name: string, load: Load | null, absence: Absence = 'left-out'): Column {
+    const column = { slot: this.#slots++, load, absence };
     this.byName.set(name, column);
     if (load !== null) this.#unused.add(column);
     return column;

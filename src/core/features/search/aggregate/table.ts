@@ -15,12 +15,13 @@ import { commands, NO_KEY } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
 import { prepareSearch } from '../query/matches.ts';
+import { OptionReader, QueryOptions } from '../query/options.ts';
 import { ROW_END, ROW_START, writeEnd, writeStart } from './frame.ts';
 import { AggregateMeter, EXPRESSION_BYTES_MAX } from './limits.ts';
 import { Origin } from './origin.ts';
 import { Pipeline } from './pipeline.ts';
 import { AggregateRequest, cursorOf } from './request.ts';
-import { type Row, valueIn } from './rows.ts';
+import { type Absence, type Column, type Row, valueIn } from './rows.ts';
 import { isList, type Scalar, textOf } from './values.ts';
 
 interface Output {
@@ -28,6 +29,7 @@ interface Output {
   readonly origin: Origin;
   readonly pipeline: Pipeline;
   readonly meter: AggregateMeter;
+  readonly level: number;
 }
 
 function writeScalar({ out, meter }: Output, value: Scalar): void {
@@ -35,17 +37,21 @@ function writeScalar({ out, meter }: Output, value: Scalar): void {
   else out.string(textOf(value, meter)!);
 }
 
+const absenceOf = ({ load, absence }: Column, level: number): Absence =>
+  load !== null ? 'left-out' : level >= SINCE.fullerSearch ? absence : 'null';
+
 /** These two return the number of fields that they have written. A missing field is left out. */
 function* writeColumns(output: Output, row: Row): Job<number> {
   const { out, pipeline, meter } = output;
   let count = 0;
   for (const [name, column] of pipeline.columns.byName) {
     const value = valueIn(row, column);
-    if (value === null && column.load !== null) continue;
+    const absence = value === null ? absenceOf(column, output.level) : 'null';
+    if (absence === 'left-out') continue;
     out.string(name);
     if (isList(value)) out.array(value.length);
     for (const item of isList(value) ? value : [value]) {
-      writeScalar(output, item);
+      writeScalar(output, absence === 'nan' ? 'nan' : item);
       if (meter.endRow()) yield;
     }
     count++;
@@ -94,13 +100,14 @@ function* writeResult(output: Output): Job {
 }
 
 function* answer(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const { query, steps, addsScores, cursor } = new AggregateRequest(args);
+  const query = new QueryOptions(keys.level);
+  const { steps, addsScores, cursor } = new AggregateRequest(new OptionReader(args, 3), query);
   const search = yield* prepareSearch(args, keys, query);
   const meter = new AggregateMeter(keys);
   const origin = new Origin(search, yield* search.run(addsScores), addsScores, meter);
   const pipeline = new Pipeline(origin, steps, { parameters: query.parameters, meter });
   if (cursor !== null) out.array(2);
-  yield* writeResult({ out, origin, pipeline, meter });
+  yield* writeResult({ out, origin, pipeline, meter, level: keys.level });
   if (cursor !== null) out.integer(0);
 }
 

@@ -8,10 +8,13 @@
 import { ACCESS } from '../../../access/rights.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { Run } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
+import { storeOf } from '../../../engine/transactions/call.ts';
+import { noteAction } from '../../audit/public.ts';
 import { searchSpaceOf } from '../index/search-indexes.ts';
 import { indexNamed, SEARCH_RECORD_BYTES_MAX, type SearchCatalog } from './catalog.ts';
 import {
@@ -38,13 +41,20 @@ const AWAITED_AT_ONCE_MAX = 4096;
 /** The same if another index may have those keys. Their terms then count towards the request's limit on indexing. */
 const SHARED_AT_ONCE_MAX = 16;
 
+/** Redis OM for Node.js forgives a failed FT.DROPINDEX only if this is the whole error. */
+const UNKNOWN_INDEX = 'Unknown index name';
+
 export const NOT_ALL_KEYS = 'NOPERM No permissions to access all the keys that the index covers';
 
 export const mayAccess = (keys: KeySpace, access: number, { prefixes }: Definition): boolean =>
   prefixes.every((prefix) => searchSpaceOf(keys).allows(access, prefix));
 
-export const missingIndex = (keys: KeySpace, args: Arguments, word = 1): string =>
-  noSuchIndex(keys, `${args.quoted(word)}: no such index`);
+/** Libraries look for different words, each those of the server that it was written for. So the error has them all. */
+export function missingIndex(keys: KeySpace, args: Arguments): string {
+  const text = `${args.quoted(1)}: no such index`;
+  const isFull = keys.level >= SINCE.fullerSearch;
+  return noSuchIndex(keys, isFull ? `${UNKNOWN_INDEX} ${text}, index not found` : text);
+}
 
 /** Finds the index that a word names. A word of any length costs little. */
 export const definitionAt = (keys: KeySpace, args: Arguments, word = 1): Definition | null =>
@@ -165,7 +175,9 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
     return dropping.some((index) => index.id === id) ? out.integer(id!) : out.raw('+OK\r\n');
   }
   const dropped = definitionAt(keys, args);
-  if (dropped === null) return out.error(missingIndex(keys, args));
+  const isFull = keys.level >= SINCE.fullerSearch;
+  if (dropped === null)
+    return out.error(isFull ? noSuchIndex(keys, UNKNOWN_INDEX) : missingIndex(keys, args));
   const isAwaited = args.is(2, DROP_STEP.BEGIN);
   const deletes = isAwaited || args.is(2, 'DD');
   if (args.count > (deletes ? 3 : 2)) return out.error('Unknown argument');
@@ -182,6 +194,10 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
     dropping: hasKeysLeft ? [...dropping, dropped] : dropping,
     aliases: new Map([...aliases].filter(([, name]) => name !== dropped.name)),
   });
+  if (deletes && isFull) {
+    const words = ['FT.DROPINDEX', dropped.name, 'DD', 'PREFIX', ...dropped.prefixes];
+    noteAction(storeOf(keys), { kind: 'delete', database: 0, words });
+  }
   if (hasKeysLeft && isAwaited) out.integer(dropped.id);
   else out.raw('+OK\r\n');
 }

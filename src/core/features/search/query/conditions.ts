@@ -1,6 +1,7 @@
 /** Parses the parts of a query that stand in brackets or braces. Each function starts after the opening one. */
 
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { isBlank } from '../../../commands/inline.ts';
 import { positionAt } from '../../geo/public.ts';
 import { isWordByte, unescaped } from '../text/words.ts';
@@ -45,24 +46,31 @@ function plainTag(scanner: Scanner): Term {
   return isPattern ? patternTerm(tag) : { kind: 'exact', text: tag };
 }
 
-function tag(scanner: Scanner): Term {
+/** Programs escape a tag in a parameter as they do in a query. One that they have not escaped is found too. */
+function spellingsOf(parameter: string, { level }: Scanner): string[] {
+  if (level < SINCE.fullerSearch || !parameter.includes('\\')) return [parameter];
+  return [...new Set([parameter, parameter.replace(/\\([^a-z0-9\x80-\xff])/gi, '$1')])];
+}
+
+function tags(scanner: Scanner): Term[] {
   scanner.countTerms(1);
   scanner.peek();
   const wildcard = scanner.wildcard();
-  if (wildcard !== null) return wildcard;
+  if (wildcard !== null) return [wildcard];
   const hasStar = scanner.text[scanner.at] === '*';
   const first = scanner.text[scanner.at + Number(hasStar)];
-  if (first !== '$' && first !== '"' && first !== "'") return plainTag(scanner);
+  if (first !== '$' && first !== '"' && first !== "'") return [plainTag(scanner)];
   scanner.at += Number(hasStar);
-  const text = first === '$' ? scanner.parameterText() : unescaped(scanner.quoted());
+  const texts =
+    first === '$' ? spellingsOf(scanner.parameterText(), scanner) : [unescaped(scanner.quoted())];
   const end = scanner.takeAdjacent('*') ? ANY_RUN : '';
-  if (!hasStar && end === '') return { kind: 'exact', text };
-  return patternTerm((hasStar ? ANY_RUN : '') + text + end);
+  if (!hasStar && end === '') return texts.map((text) => ({ kind: 'exact', text }));
+  return texts.map((text) => patternTerm((hasStar ? ANY_RUN : '') + text + end));
 }
 
 export function tagsClause(scanner: Scanner, field: FieldName): Clause {
-  const terms = [tag(scanner)];
-  while (scanner.take('|')) terms.push(tag(scanner));
+  const terms = tags(scanner);
+  while (scanner.take('|')) terms.push(...tags(scanner));
   scanner.expect('}');
   return { kind: 'tags', field, terms };
 }

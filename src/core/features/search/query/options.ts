@@ -24,6 +24,12 @@ export class QueryOptions {
   keys: string[] | null = null;
   /** Further conditions, from FILTER and GEOFILTER. */
   readonly filters: Clause[] = [];
+  /** The group's feature level. */
+  readonly level: number;
+
+  constructor(level: number) {
+    this.level = level;
+  }
 }
 
 /** The words of a command, from left to right. Its methods may refuse. */

@@ -12,6 +12,7 @@
  */
 
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { foldCase } from '../text/folding.ts';
 import { isWordByte, wordsOf } from '../text/words.ts';
 import {
@@ -23,8 +24,9 @@ import {
   tagsClause,
 } from './conditions.ts';
 import { QUERY_DEPTH_MAX } from './limits.ts';
+import type { QueryOptions } from './options.ts';
 import { ANY_RUN } from './patterns.ts';
-import { boundedPattern, type Parameters, patternTerm, Scanner } from './scanner.ts';
+import { boundedPattern, patternTerm, Scanner } from './scanner.ts';
 import type { Clause, Nearest, Query, Term } from './syntax.ts';
 
 export type Dialect = 1 | 2;
@@ -35,8 +37,8 @@ const MEANINGLESS = ',.!?/&#+^`<>=';
 const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
 /** It may refuse. */
-export function parseQuery(text: string, dialect: Dialect, parameters: Parameters): Query {
-  return new Parser(new Scanner(text, parameters), dialect).query();
+export function parseQuery(text: string, { dialect, parameters, level }: QueryOptions): Query {
+  return new Parser(new Scanner(text, parameters, level), dialect).query();
 }
 
 const joined = (kind: 'and' | 'or', parts: Clause[]): Clause =>
@@ -71,7 +73,9 @@ class Parser {
   }
 
   #opensQuote(): boolean {
-    const { text, at } = this.#scanner;
+    const { text, at, level } = this.#scanner;
+    // Redis OM for Node.js puts the words of an ordinary search into single quotes.
+    if (this.#dialect === 1 && level >= SINCE.fullerSearch) return false;
     return !isWordByte(text.charCodeAt(at - 1)) && this.#scanner.closingQuote() >= 0;
   }
 

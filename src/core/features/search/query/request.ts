@@ -13,7 +13,7 @@ import { numberOf } from './scanner.ts';
 const LEFT_OUT = ['HIGHLIGHT', 'SUMMARIZE', 'EXPANDER', 'EXPLAINSCORE', 'PAYLOAD', 'FORMAT'];
 
 export class SearchRequest {
-  readonly query = new QueryOptions();
+  readonly query: QueryOptions;
   offset = 0;
   count = 10;
   sortBy: string | null = null;
@@ -25,6 +25,10 @@ export class SearchRequest {
   withSortKeys = false;
   /** No document has a payload, so each is null. */
   withPayloads = false;
+
+  constructor(level: number) {
+    this.query = new QueryOptions(level);
+  }
 }
 
 function readLimit(reader: OptionReader, request: SearchRequest): void {
@@ -92,7 +96,7 @@ function refuseOption({ args, word }: OptionReader): never {
 
 /** It may refuse. */
 export function* readRequest(args: Arguments, meter: SearchMeter): Job<SearchRequest> {
-  const request = new SearchRequest();
+  const request = new SearchRequest(meter.keys.level);
   const { query } = request;
   const reader = new OptionReader(args, 3);
   while (reader.hasMore) {

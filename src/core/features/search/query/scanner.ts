@@ -24,6 +24,8 @@ export const numberOf = (text: string): number =>
 
 export class Scanner {
   readonly text: string;
+  /** The group's feature level. */
+  readonly level: number;
   at = 0;
   readonly #parameters: Parameters;
   /** Where each long run of blanks ends. Every level of a nested query may look past the same run. */
@@ -32,7 +34,8 @@ export class Scanner {
   /** The length of the query with the parameters that are filled in so far. */
   #bytes: number;
 
-  constructor(text: string, parameters: Parameters) {
+  constructor(text: string, parameters: Parameters, level: number) {
+    this.level = level;
     this.text = text;
     this.#parameters = parameters;
     this.#bytes = text.length;

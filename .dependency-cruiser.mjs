@@ -29,7 +29,7 @@ const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.
 
 /** The top folders of src. Each imports only those before it, even types. */
 const FOLDER_ORDER = [
-  ...['base', 'core', 'ports', 'lua', 'node', 'terminal', 'client', 'runtime'],
+  ...['base', 'core', 'ports', 'lua', 'stemmers', 'node', 'terminal', 'client', 'runtime'],
   ...['operator', 'daemon', 'transfer', 'backup', 'cli', 'embedded', 'test-server'],
 ];
 

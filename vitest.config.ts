@@ -8,7 +8,7 @@ const { MUTANT = '' } = process.env;
 const ALL = ['{src,sim,bench,test,deploy,ui/src,clients/js}/**/*.test.ts'];
 /** These open no socket, start no process and mock no module. */
 const MACHINES = [
-  'src/{base,core,lua,node}/**/*.test.ts',
+  'src/{base,core,lua,stemmers,node}/**/*.test.ts',
   'sim/{budgets,check,faults,moves,mutants,run,scenarios,swim,workloads,world}/**/*.test.ts',
 ];
 

@@ -32,14 +32,14 @@ function isStale(): boolean {
 if (!values['if-stale'] || isStale()) {
   const { build } = await import('vite');
   const { mutantPlugin } = await import('../sim/cli/mutant-plugin.ts');
-  const { luaPlugin } = await import('../sim/cli/lua-plugin.ts');
+  const { modulesPlugin } = await import('../sim/cli/modules-plugin.ts');
   await build({
     root: ROOT,
     configFile: false,
     base: './',
     logLevel: 'warn',
     define: { MUTANT: JSON.stringify(values.mutant ?? null) },
-    worker: { format: 'es', plugins: () => [mutantPlugin(values.mutant), luaPlugin] },
+    worker: { format: 'es', plugins: () => [mutantPlugin(values.mutant), modulesPlugin] },
     build: {
       outDir,
       emptyOutDir: outDir === join(ROOT, 'dist'),

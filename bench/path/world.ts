@@ -18,6 +18,7 @@ import type { Node } from '../../src/node/node.ts';
 import type { MemoryPort } from '../../src/ports/memory.ts';
 import type { ConnectionId } from '../../src/ports/net.ts';
 import { loadAddon } from '../../src/runtime/native/load.ts';
+import { snowball } from '../../src/stemmers/snowball.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const FREE_BYTES = 1e12;
@@ -155,6 +156,7 @@ export class PathNode {
       net: this.#net(),
       memory: memoryOf(tree),
       access: NO_ACCESS,
+      stemmers: snowball,
       scripts: { engine: luaEngine(), log() {} },
       entropy: { word: () => (word = (Math.imul(word, 1_664_525) + 1_013_904_223) >>> 0) },
     };

@@ -9,7 +9,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
-import { luaPlugin } from '../../sim/cli/lua-plugin.ts';
+import { modulesPlugin } from '../../sim/cli/modules-plugin.ts';
 
 export const ENTRY = fileURLToPath(new URL('./simulator.ts', import.meta.url));
 export const BUNDLE = fileURLToPath(new URL('../../build/sim/simulator.js', import.meta.url));
@@ -18,7 +18,7 @@ export async function writeBundle(entry: string, file: string): Promise<void> {
   const build = await rolldown({
     input: entry,
     platform: 'browser',
-    plugins: [luaPlugin],
+    plugins: [modulesPlugin],
     // A module that a browser cannot resolve stays an import. The check below finds those.
     onwarn: (warning) => {
       if (warning.code === 'UNRESOLVED_IMPORT') throw new Error(warning.message);

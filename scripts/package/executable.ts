@@ -71,8 +71,9 @@ function packageFiles(platform: string): string[] {
 }
 
 function dependencyFiles(): string[] {
-  // Of Lua's package we use only the WebAssembly module.
-  const endings = (folder: string) => (folder.includes('wasmoon') ? 'wasm' : 'js,cjs,mjs');
+  // Of the packages of Lua and Snowball we use only the WebAssembly modules.
+  const endings = (folder: string) =>
+    /wasmoon|multilingual-stemmer/.test(folder) ? 'wasm' : 'js,cjs,mjs';
   const patterns = productionFolders().map((folder) => `${folder}/**/*.{${endings(folder)},json}`);
   return globSync(patterns).filter(
     (path) => !/\/(tests?|benchmarks?|examples?)\//.test(path) && statSync(path).isFile(),

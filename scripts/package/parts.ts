@@ -19,6 +19,9 @@ const LUA_NOTICE = `Copyright (C) 1994-2012 Lua.org, PUC-Rio. See https://www.lu
 It is compiled into wasmoon-lua5.1, whose MIT terms below apply to it too. So are parts of musl
 (Copyright Rich Felker and others) and of Emscripten (Copyright its authors), both under MIT.`;
 
+const SNOWBALL_NOTICE = `Copyright (c) 2001, Dr Martin Porter; 2004, 2005, Richard Boulton; and Snowball's other authors.
+It is compiled into multilingual-stemmer. Its licence is at https://snowballstem.org/license.html`;
+
 const CARRIED_NOTICE = `The single executable carries unchanged copies of these shared libraries, and links to them at
 run time. To use other versions, install them on the system and set APEX_LIBRARIES=system.
 Nothing in APEX-KV's licence limits changing them, or reverse engineering to debug such changes.
@@ -62,6 +65,13 @@ export function partsOf(
       licence: 'MIT',
       purl: 'pkg:generic/lua@5.1.5',
       text: LUA_NOTICE,
+    },
+    {
+      name: 'snowball',
+      version: '3.1.1',
+      licence: 'BSD-3-Clause',
+      purl: 'pkg:generic/snowball@3.1.1',
+      text: SNOWBALL_NOTICE,
     },
     ...[...productionFolders(), ...DASHBOARD_FOLDERS].map(npmPart),
   ];

@@ -5,6 +5,7 @@
  * outages, and as requests that are lost, late or unanswered (network.ts). Its disks are its logs: it can
  * be put back to a copy of them, and then elects leaders in terms that it may have used before.
  */
+
 import { assert } from '../../src/base/assert.ts';
 import { hashToHex } from '../../src/base/hash.ts';
 import {
@@ -39,6 +40,7 @@ import { entryOf, type HistoryAnswer } from '../../src/core/switch-over/history.
 import type { GroupFacts, Mark } from '../../src/core/switch-over/marks.ts';
 import { fieldsIn, type GroupStatus, statusIn } from '../../src/core/switch-over/status.ts';
 import { OPERATION, STATUS } from '../../src/core/types.ts';
+import { snowball } from '../../src/stemmers/snowball.ts';
 import { STORE_SCRIPTS } from '../world/scripts.ts';
 
 export type Words = readonly (string | number)[];
@@ -252,7 +254,14 @@ export class Site {
 }
 
 const newStore = (group: number): StoreState =>
-  store.init({ group, allocate, keyLookup: null, ...SIZES, scripts: STORE_SCRIPTS });
+  store.init({
+    group,
+    allocate,
+    keyLookup: null,
+    ...SIZES,
+    stemmers: snowball,
+    scripts: STORE_SCRIPTS,
+  });
 
 function encoded(operation: number, commands: readonly Words[]): Uint8Array {
   const list = commands.map((words) => ({ words: words.map(String), protocol: 2 as const }));

@@ -18,6 +18,7 @@ import { type Millis, NEVER, type NodeId } from '../../src/base/units.ts';
 import { NO_ACCESS } from '../../src/node/clients/logins.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.ts';
 import type { BlockingDiskPort } from '../../src/ports/disk.ts';
+import { snowball } from '../../src/stemmers/snowball.ts';
 import type { Clock } from './clock.ts';
 import type { ProcessKnobs } from './config.ts';
 import type { CrashKind, SimulatedDisk } from './disk.ts';
@@ -406,6 +407,7 @@ export class SimulatedProcess {
       },
       blockingDisk: knobs.syncsInTurn === true ? this.blockingDisk(isAlive) : null,
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
+      stemmers: snowball,
       scripts: SIMULATED_SCRIPTS,
       etcdFiles: simulatedEtcdFiles((event) => {
         if (isAlive()) this.accept(event);

@@ -23,6 +23,7 @@ import { NODE_DEFAULTS } from '../node/config.ts';
 import { isTooNew, TOO_NEW, UNKNOWN_TYPE } from '../node/replication/feature-level.ts';
 import { openMemory } from '../runtime/memory/open.ts';
 import { bestImplementation } from '../runtime/native/choice.ts';
+import { snowball } from '../stemmers/snowball.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { type Archive, type Full, inOrder, type LogFile } from './archive.ts';
 import { heapWarning, replayEntry } from './entries/guard.ts';
@@ -74,7 +75,7 @@ export class Replica {
     const { regionBytes, preimageBytesMax } = NODE_DEFAULTS;
     const scripts = { engine: luaEngine(), ringOf, ran() {}, log() {} };
     const sizes = { regionBytes, expiredPerEntryMax, preimageBytesMax };
-    this.state = store.init({ group, allocate, keyLookup, scripts, ...sizes });
+    this.state = store.init({ group, allocate, keyLookup, stemmers: snowball, scripts, ...sizes });
   }
 
   /** The first chunk has the whole HEAD block. `path` is for messages. */

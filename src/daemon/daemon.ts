@@ -88,6 +88,7 @@ import { type HelperStatus, Supervisor } from '../runtime/supervision/supervisor
 import { type NodeTls, TLS_FIRST_BYTE } from '../runtime/tls/node-tls.ts';
 import { TurnLoop } from '../runtime/turn-loop.ts';
 import { OUTCOME_TEXTS, WarmUp } from '../runtime/warm-up/warm-up.ts';
+import { snowball } from '../stemmers/snowball.ts';
 import { openProcessFacts } from './process-facts.ts';
 
 /** Builds the node on ports that it may wrap, and returns what the turn loop drives. */
@@ -337,6 +338,7 @@ export class Daemon {
       processFacts: openProcessFacts(this.#options.listeners.ports.port, this.#disk),
       access: this.access,
       etcdFiles: this.#etcdFiles,
+      stemmers: snowball,
       scripts: { engine: luaEngine(), log: scriptLog(this.#options.log, this.#options.clock) },
     };
     const newNode = (own: NodeConfig, tapped: NodePorts): Node =>

@@ -1,4 +1,4 @@
-/** Reads Lua's module. In a browser, `sim/cli/lua-plugin.ts` replaces this file. */
+/** Reads Lua's module. In a browser, `sim/cli/modules-plugin.ts` replaces this file. */
 
 /** An import of `node:fs` would keep the simulator from being checked for a browser. */
 declare const process: {

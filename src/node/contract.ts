@@ -7,6 +7,7 @@
  */
 
 import type { GroupId, LogIndex, Millis, NodeId } from '../base/units.ts';
+import type { Stemmers } from '../core/commands/stemmers.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import type { ProcessFacts } from '../core/process-facts.ts';
 import type { RaftEvent } from '../core/raft/event.ts';
@@ -78,6 +79,7 @@ export interface NodePorts {
   readonly entropy: EntropyPort;
   readonly access: AccessPort;
   readonly scripts: ScriptsPort;
+  readonly stemmers: Stemmers;
   /** Without it, no turn waits for a sync. */
   readonly blockingDisk?: BlockingDiskPort | null;
   /** Without it, every read takes a turn. */

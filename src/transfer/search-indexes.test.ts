@@ -71,7 +71,7 @@ test('the definitions that FT.INFO gives mean the same as the original ones', as
 test.each([
   ['score_field __score', null],
   ['filter @n>1', 'FILTER is not supported in an index'],
-  ['default_language german', 'LANGUAGE german is not supported in an index'],
+  ['default_language german', null],
 ])('an index of Redis with %s has the fault %s', async (entry, fault) => {
   const list = (text: string) => Buffer.from(encodeCommands([text.split(' ')])).toString();
   const attributes = `+attributes\r\n*1\r\n${list('identifier n attribute n type NUMERIC')}`;

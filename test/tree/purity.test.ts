@@ -24,9 +24,12 @@ function findings(folder: string, strictness: 'machine' | 'driver'): readonly st
 }
 
 describe('the machines and the simulated world', () => {
-  test.each(['src/base', 'src/core', 'src/lua', 'src/ports', 'sim'])('%s is pure', (folder) => {
-    expect(findings(folder, 'machine')).toEqual([]);
-  });
+  test.each(['src/base', 'src/core', 'src/lua', 'src/stemmers', 'src/ports', 'sim'])(
+    '%s is pure',
+    (folder) => {
+      expect(findings(folder, 'machine')).toEqual([]);
+    },
+  );
 
   test('src/node is pure, except for arithmetic that decides nothing', () => {
     expect(findings('src/node', 'driver')).toEqual([]);

@@ -17,6 +17,7 @@ import {
 import type { Definition } from '../../../src/core/features/search/definitions/definition.ts';
 import type { Source } from '../../../src/core/features/search/definitions/reader.ts';
 import { analyze, type Outcome } from '../../../src/core/features/search/index/analysis.ts';
+import { snowball } from '../../../src/stemmers/snowball.ts';
 import { bytesOf } from './commands.ts';
 import { COMPLETE } from './indexes.ts';
 import {
@@ -55,6 +56,7 @@ export const isCovered = ({ prefixes, keyType }: Definition, key: string, value:
 /** The fields whose deadline has passed at `time` are left out. */
 export function outcomeOf(definition: Definition, value: Value, time: number): Outcome {
   const source: Source = {
+    stemmers: snowball,
     json: () => bytesOf((value as DocumentModel).text),
     field(name) {
       const { stored, deadlines } = value as HashValue;

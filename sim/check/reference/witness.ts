@@ -22,6 +22,7 @@ import { liveKeys, recordsDigest } from '../../../src/core/engine/totals.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
 import { OPERATION, PAGES } from '../../../src/core/types.ts';
+import { snowball } from '../../../src/stemmers/snowball.ts';
 import { SIMULATED_SCRIPTS } from '../../world/scripts.ts';
 import { violate } from '../online/violate.ts';
 import type { Answer } from './answer.ts';
@@ -67,6 +68,7 @@ export class Witness {
       regionBytes: REGION_BYTES,
       expiredPerEntryMax,
       preimageBytesMax: 0,
+      stemmers: snowball,
       scripts: { ...SIMULATED_SCRIPTS, ringOf, ran() {} },
     });
   }

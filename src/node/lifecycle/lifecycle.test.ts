@@ -13,6 +13,7 @@ import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { luaEngine } from '../../lua/index.ts';
+import { snowball } from '../../stemmers/snowball.ts';
 import type { LifecycleState } from '../charts/lifecycle.ts';
 import { NO_ACCESS } from '../clients/logins.ts';
 import { SILENT_NET } from '../clients/testing/connections.ts';
@@ -197,6 +198,7 @@ function newNode() {
   const tickets: number[] = [];
   const ports: NodePorts = {
     access: NO_ACCESS,
+    stemmers: snowball,
     scripts: { engine: luaEngine(), log() {} },
     disk: { submit: (ticket) => tickets.push(ticket), freeBytes: () => 1e9 },
     net: SILENT_NET,

@@ -32,12 +32,15 @@ const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: []
 
 export function newStore(node: CreationView, group: GroupId): StoreState {
   const { regionBytes, expiredPerEntryMax, preimageBytesMax } = node.config;
-  const { memory } = node.ports;
+  const { memory, stemmers } = node.ports;
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
   const { keyLookup } = memory;
   const config = { group, allocate, keyLookup, regionBytes, expiredPerEntryMax, preimageBytesMax };
   const audited: StoreConfig['audited'] = (id, record) => node.ports.access.audited?.(id, record);
-  return initStore({ ...config, scripts: scriptServices(node, group), audited }, node.storeBudget);
+  return initStore(
+    { ...config, scripts: scriptServices(node, group), stemmers, audited },
+    node.storeBudget,
+  );
 }
 
 /** Any replica may run the scripts of an entry, and only the leader logs their lines. */

@@ -24,7 +24,7 @@ const STEP_MICROS = 250;
 /** What the scratch cluster takes from the real node. */
 export interface Model {
   readonly config: NodeConfig;
-  readonly ports: Pick<NodePorts, 'memory' | 'scripts' | 'reader'>;
+  readonly ports: Pick<NodePorts, 'memory' | 'scripts' | 'stemmers' | 'reader'>;
   readonly stopwatch: () => number;
 }
 
@@ -91,6 +91,7 @@ export class ScratchCluster {
       disk: new ScratchDisk((completion) => this.deliver(id, { kind: 'disk', completion })),
       net: new LocalConnections(() => {}).around(net),
       memory: ports.memory,
+      stemmers: ports.stemmers,
       reader: ports.reader ? new ScratchReader() : null,
       entropy: { word: () => nextWord(prng) },
       processFacts: () => null,

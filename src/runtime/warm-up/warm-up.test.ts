@@ -26,7 +26,11 @@ function modelOf(ids: readonly number[], stopwatch = (): number => 0): Model {
   };
   const reader = new Proxy(new ScratchReader(), { get: forbidden });
   const scripts = { engine: luaEngine(), log: forbidden };
-  return { config, ports: { memory: openMemory(null), scripts, reader }, stopwatch };
+  return {
+    config,
+    ports: { memory: openMemory(null), scripts, stemmers: forbidden, reader },
+    stopwatch,
+  };
 }
 
 describe('the scratch load', () => {

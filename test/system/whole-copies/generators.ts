@@ -140,7 +140,7 @@ async function fillSearch(pen: Pen): Promise<void> {
   await pen.send(`FT.ALIASUPDATE ${ALIASES[0]} {a}hashes`);
   for (let n = stream.pick([0, 1, 3]); n > 0; n--)
     await pen.send(
-      `FT.CREATE {a}later${n} PREFIX 1 {a}long: SCORE 0.5 STOPWORDS 1 w9 SCHEMA text TEXT WEIGHT 2 NOSTEM`,
+      `FT.CREATE {a}later${n} PREFIX 1 {a}long: SCORE 0.5 LANGUAGE german LANGUAGE_FIELD lang STOPWORDS 1 w9 SCHEMA text TEXT WEIGHT 2 NOSTEM`,
     );
   const info = await pen.send('FT.INFO {a}hashes');
   if (Array.isArray(info) && JSON.stringify(info).includes('{a}huge'))

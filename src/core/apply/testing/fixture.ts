@@ -14,6 +14,7 @@ import type {
   StoreId,
   Term,
 } from '../../../base/units.ts';
+import { snowball } from '../../../stemmers/snowball.ts';
 import { encodeCommand } from '../../command.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import {
@@ -73,6 +74,7 @@ export const CONFIG: StoreConfig = {
   regionBytes: 64 * 1024,
   expiredPerEntryMax: 4,
   preimageBytesMax: 1024 * 1024,
+  stemmers: snowball,
   scripts: { engine: NO_ENGINE, ringOf: noScripts, ran() {}, log() {} },
 };
 

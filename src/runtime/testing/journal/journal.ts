@@ -59,6 +59,7 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
   const { engine } = ports.scripts;
   return {
     memory,
+    stemmers: ports.stemmers,
     reader:
       ask(() => (ports.reader ? 1 : 0)) === 1 ? tappedReader(ports.reader!, ask, digest) : null,
     access: {

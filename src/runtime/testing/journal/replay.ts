@@ -11,6 +11,7 @@ import { NO_ACCESS } from '../../../node/clients/logins.ts';
 import type { NodeConfig } from '../../../node/config.ts';
 import type { NodePorts } from '../../../node/contract.ts';
 import type { Node } from '../../../node/node.ts';
+import { snowball } from '../../../stemmers/snowball.ts';
 import { JournalReader } from './bytes.ts';
 import { readEvent } from './events.ts';
 import {
@@ -101,6 +102,7 @@ function silentPorts(): NodePorts {
     },
     entropy: { word: none },
     access: NO_ACCESS,
+    stemmers: snowball,
     scripts: { engine: luaEngine(), log: nothing },
     disk: { submit: nothing, freeBytes: none },
     net: {

@@ -13,11 +13,15 @@ import { FUNCTIONS } from './functions.ts';
 import { type AggregateMeter, EXPRESSION_DEPTH_MAX, shown } from './limits.ts';
 import { type Columns, type Row, valueIn } from './rows.ts';
 import {
+  ADDITION,
+  calculate,
   compareValues,
+  exactOf,
+  isNumber,
   isTrue,
   lowerAscii,
-  numberOf,
-  parseNumber,
+  type Operation,
+  parseExact,
   textOf,
   type Value,
 } from './values.ts';
@@ -35,11 +39,11 @@ export interface Scope {
 type Operator = (left: Value, right: Expression, row: Row, meter: AggregateMeter) => Value;
 
 const arithmetic =
-  (compute: (left: number, right: number) => number): Operator =>
+  (...operation: Operation): Operator =>
   (left, right, row, meter) => {
-    const one = numberOf(left, meter);
-    const other = numberOf(right(row), meter);
-    return one === null || other === null ? null : compute(one, other);
+    const one = exactOf(left, meter);
+    const other = exactOf(right(row), meter);
+    return one === null || other === null ? null : calculate(operation, one, other, meter);
   };
 
 /** NaN: they have no order. A text is compared with a number as a number, if it spells one. */
@@ -47,9 +51,10 @@ function orderOf(left: Value, right: Value, meter: AggregateMeter): number {
   if (left === null || right === null) return left === right ? 0 : Number.NaN;
   if (typeof left === 'string' && typeof right === 'string') {
     meter.work(Math.min(left.length, right.length));
-  } else if (typeof left === 'number' || typeof right === 'number') {
-    const [one, other] = [numberOf(left, meter), numberOf(right, meter)];
-    if (one !== null && other !== null) return one === other ? 0 : one - other;
+  } else if (isNumber(left) || isNumber(right)) {
+    const [one, other] = [exactOf(left, meter), exactOf(right, meter)];
+    if (one !== null && other !== null)
+      return one < other ? -1 : one > other ? 1 : one >= other ? 0 : Number.NaN;
     return compareValues(textOf(left, meter), textOf(right, meter), meter);
   }
   return compareValues(left, right, meter);
@@ -60,7 +65,9 @@ const comparison =
   (left, right, row, meter) =>
     Number(holds(orderOf(left, right(row), meter)));
 
-const RAISE = arithmetic(power);
+const RAISE = arithmetic(power, (left, right) =>
+  right >= 0n && right <= 64n ? left ** right : null,
+);
 
 /** By level. An operator comes before any that is a prefix of it. */
 const LEVELS: readonly (readonly (readonly [string, Operator])[])[] = [
@@ -75,13 +82,37 @@ const LEVELS: readonly (readonly (readonly [string, Operator])[])[] = [
     ['>', comparison((order) => order > 0)],
   ],
   [
-    ['+', arithmetic((left, right) => left + right)],
-    ['-', arithmetic((left, right) => left - right)],
+    ['+', arithmetic(...ADDITION)],
+    [
+      '-',
+      arithmetic(
+        (left, right) => left - right,
+        (left, right) => left - right,
+      ),
+    ],
   ],
   [
-    ['*', arithmetic((left, right) => left * right)],
-    ['/', arithmetic((left, right) => left / right)],
-    ['%', arithmetic((left, right) => left % right)],
+    [
+      '*',
+      arithmetic(
+        (left, right) => left * right,
+        (left, right) => left * right,
+      ),
+    ],
+    [
+      '/',
+      arithmetic(
+        (left, right) => left / right,
+        (left, right) => (right !== 0n && left % right === 0n ? left / right : null),
+      ),
+    ],
+    [
+      '%',
+      arithmetic(
+        (left, right) => left % right,
+        (left, right) => (right === 0n ? null : left % right),
+      ),
+    ],
   ],
 ];
 
@@ -167,8 +198,8 @@ class Parser {
     if (sign !== 0) {
       const operand = this.#signed();
       return (row) => {
-        const number = numberOf(operand(row), meter);
-        return number === null ? null : sign * number;
+        const number = exactOf(operand(row), meter);
+        return number === null || sign > 0 ? number : -number;
       };
     }
     const base = this.#operand();
@@ -197,7 +228,7 @@ class Parser {
       return constant(latin1(value));
     }
     const digits = this.#match(NUMBER);
-    if (digits !== '') return constant(parseNumber(digits) ?? this.#fail());
+    if (digits !== '') return constant(parseExact(digits, this.#scope.meter) ?? this.#fail());
     const name = lowerAscii(this.#name());
     if (this.#take('(')) return this.#call(name);
     if (CONSTANTS.has(name)) return constant(CONSTANTS.get(name)!);

@@ -15,7 +15,7 @@ import {
   isTime,
   parseTime,
 } from './times.ts';
-import { isTrue, numberOf, scalarsOf, textOf, upperAscii, type Value } from './values.ts';
+import { exactOf, isTrue, numberOf, scalarsOf, textOf, upperAscii, type Value } from './values.ts';
 
 type Compute = (values: readonly Value[], meter: AggregateMeter) => Value;
 
@@ -33,6 +33,17 @@ const ofNumber = (compute: (number: number) => number | null): Builtin => [
   ([value], meter) => {
     const number = numberOf(value!, meter);
     return number === null ? null : compute(number);
+  },
+];
+
+/** A function that changes at most the sign of an integer. */
+const keepingIntegers = (compute: (number: number) => number): Builtin => [
+  1,
+  1,
+  ([value], meter) => {
+    const number = exactOf(value!, meter);
+    if (typeof number !== 'bigint') return number === null ? null : compute(number);
+    return compute(Number(number)) === Number(number) ? number : -number;
   },
 ];
 
@@ -131,12 +142,12 @@ export const FUNCTIONS: ReadonlyMap<string, Builtin> = new Map(
   Object.entries<Builtin>({
     exists: [1, 1, ([value]) => Number(value !== null)],
     case: [3, 3, ([condition, ifTrue, ifFalse]) => (isTrue(condition!) ? ifTrue! : ifFalse!)],
-    to_number: ofNumber((number) => number),
+    to_number: keepingIntegers((number) => number),
     to_str: [1, 1, ([value], meter) => textOf(value!, meter)],
 
-    abs: ofNumber(Math.abs),
-    ceil: ofNumber(Math.ceil),
-    floor: ofNumber(Math.floor),
+    abs: keepingIntegers(Math.abs),
+    ceil: keepingIntegers(Math.ceil),
+    floor: keepingIntegers(Math.floor),
     exp: ofNumber(exponential),
     log: ofNumber(naturalLogarithm),
     log2: ofNumber(binaryLogarithm),

@@ -28,6 +28,8 @@ export const shown = (text: string): string => `\`${shortened(text)}\``;
 
 export class AggregateMeter implements Meter {
   readonly keys: RequestMeter & Pick<KeySpace, 'sample'>;
+  /** Whether integers of 64 bits keep all their digits. For an index of level 7 they are doubles. */
+  isExact = false;
   #heldBytes = 0;
   #rowWork = 0;
   #totalWork = 0;

@@ -3,7 +3,7 @@ import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { viewOf } from '../../../commands/collection.ts';
-import type { Attribute } from '../definitions/definition.ts';
+import { type Attribute, FORMAT } from '../definitions/definition.ts';
 import { DocumentFields, type Field, fieldNamed, indexedValues } from '../query/fields.ts';
 import type { Hits } from '../query/hits.ts';
 import type { Search } from '../query/matches.ts';
@@ -36,6 +36,7 @@ export class Origin {
     const documents = search.nearestFirst ?? hits.documents;
     this.#documents = documents;
     this.#meter = meter;
+    meter.isExact = search.index.definition.format !== FORMAT.PLAIN;
     for (const name of search.distanceNames) {
       const distance = atOnce((match) => search.distanceOf(name, documents[match]!));
       this.given.set(name, distance);

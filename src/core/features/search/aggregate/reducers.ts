@@ -1,17 +1,21 @@
 /** The reducers of GROUPBY. They pass over null, and those of numbers over all that is no number. */
+
 import { Heap } from '../../../../base/heap.ts';
 import { squareRoot } from '../../../../base/trigonometry.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { refuse } from '../../../budget/refusal.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import { type AggregateMeter, SAMPLE_SIZE_MAX, shown } from './limits.ts';
 import { propertyName, type Reduce } from './request.ts';
 import { type Columns, type Row, valueIn } from './rows.ts';
 import {
+  ADDITION,
   bytesOf,
+  calculate,
   compareSorted,
   countItems,
+  exactOf,
   type Identities,
-  numberOf,
   parseNumber,
   type Scalar,
   scalarsOf,
@@ -51,7 +55,7 @@ const count: Reducer = () => () => {
 };
 
 interface OfNumbers extends Omit<Reduction, 'add'> {
-  take(number: number): void;
+  take(number: Exact): void;
 }
 
 /** Each element of a list counts. */
@@ -63,7 +67,7 @@ function ofNumbers({ reader, meter }: Input, start: () => OfNumbers): () => Redu
       const value = read(row);
       countItems(value, meter);
       for (const item of scalarsOf(value)) {
-        const number = numberOf(item, meter);
+        const number = exactOf(item, meter);
         if (number !== null) take(number);
       }
     };
@@ -72,12 +76,13 @@ function ofNumbers({ reader, meter }: Input, start: () => OfNumbers): () => Redu
 }
 
 const summing =
-  (result: (sum: number, count: number) => number | null): Reducer =>
+  (result: (sum: Exact, count: number) => Exact | null): Reducer =>
   (input) =>
     ofNumbers(input, () => {
-      let [sum, count] = [0, 0];
-      const take = (number: number): void => {
-        sum += number;
+      let sum: Exact = 0;
+      let count = 0;
+      const take = (number: Exact): void => {
+        sum = calculate(ADDITION, sum, number, input.meter);
         count++;
       };
       return { take, result: () => result(sum, count) };
@@ -87,7 +92,8 @@ const summing =
 const standardDeviation: Reducer = (input) =>
   ofNumbers(input, () => {
     let [count, mean, squares] = [0, 0, 0];
-    const take = (number: number): void => {
+    const take = (exact: Exact): void => {
+      const number = Number(exact);
       const deviation = number - mean;
       mean += deviation / ++count;
       squares += deviation * (number - mean);
@@ -102,10 +108,10 @@ const quantile: Reducer = (input) => {
   const share = parseNumber(words[1]!) ?? -1;
   if (share < 0 || share > 1) refuse('ERR the share of QUANTILE must be a number from 0 to 1');
   return ofNumbers(input, () => {
-    const heap = new Heap<number>((left, right) => left - right);
+    const heap = new Heap<Exact>((left, right) => (left < right ? -1 : Number(left > right)));
     let count = 0;
     meter.hold(CONTAINER_BYTES);
-    const take = (number: number): void => {
+    const take = (number: Exact): void => {
       if (Number.isNaN(number)) return;
       meter.hold(ENTRY_BYTES);
       meter.work(HEAP_WORK);
@@ -146,7 +152,7 @@ const extreme =
   (isDescending: boolean): Reducer =>
   (input) => {
     const read = input.reader(0);
-    const value = (row: Row): Value => numberOf(read(row), input.meter) ?? read(row);
+    const value = (row: Row): Value => exactOf(read(row), input.meter) ?? read(row);
     return firstBy(input, { value, rank: value }, isDescending);
   };
 
@@ -213,7 +219,7 @@ const REDUCERS: ReadonlyMap<string, readonly [number, number, Reducer]> = new Ma
   ['COUNT_DISTINCTISH', [1, 1, distinct(false)]],
   ['TOLIST', [1, 1, distinct(true)]],
   ['SUM', [1, 1, summing((sum) => sum)]],
-  ['AVG', [1, 1, summing((sum, count) => (count === 0 ? null : sum / count))]],
+  ['AVG', [1, 1, summing((sum, count) => (count === 0 ? null : Number(sum) / count))]],
   ['MIN', [1, 1, extreme(false)]],
   ['MAX', [1, 1, extreme(true)]],
   ['STDDEV', [1, 1, standardDeviation]],

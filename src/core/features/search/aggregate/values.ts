@@ -1,15 +1,19 @@
 /** The values in the rows of an aggregation, their order and their text. */
+
 import { parseDouble } from '../../../../base/double.ts';
 import { formatGeneral } from '../../../../base/general-format.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { latin1Bytes } from '../../../commands/arguments.ts';
+import { type Exact, exact, exactIn } from '../definitions/numbers.ts';
 import type { AggregateMeter } from './limits.ts';
 
 /** A string has one character for each byte. Null stands for a missing field and an undefined result. */
-export type Scalar = null | number | string;
+export type Scalar = null | Exact | string;
 export type Value = Scalar | readonly Scalar[];
 
 export const isList = (value: Value): value is readonly Scalar[] => Array.isArray(value);
+export const isNumber = (value: Value): value is Exact =>
+  typeof value === 'number' || typeof value === 'bigint';
 export const scalarsOf = (value: Value): readonly Scalar[] => (isList(value) ? value : [value]);
 
 export const lowerAscii = (text: string): string =>
@@ -27,8 +31,8 @@ const ITEM_WORK = 4 * WORK.STEP;
 const VALUE_BYTES = 32;
 
 /** A whole number has all its digits, and any other at most 12. */
-export function formatNumber(value: number): string {
-  if (Number.isSafeInteger(value)) return `${value}`;
+export function formatNumber(value: Exact): string {
+  if (typeof value === 'bigint' || Number.isSafeInteger(value)) return `${value}`;
   if (Number.isNaN(value)) return 'nan';
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
   const isWhole = Number.isInteger(value) && Math.abs(value) < WHOLE_LIMIT;
@@ -43,14 +47,52 @@ export function parseNumber(text: string): number | null {
 }
 
 /** A text that spells a number counts as one, because the fields of a hash are all texts. */
-export function numberOf(value: Value, meter: AggregateMeter): number | null {
-  if (typeof value !== 'string') return typeof value === 'number' ? value : null;
+export function exactOf(value: Value, meter: AggregateMeter): Exact | null {
+  if (typeof value !== 'string') return isNumber(value) ? value : null;
   meter.work(NUMBER_WORK);
-  return parseNumber(value);
+  return parseExact(value, meter);
+}
+
+export function parseExact(text: string, { isExact }: AggregateMeter): Exact | null {
+  const number = parseNumber(text);
+  return number !== null && isExact ? exactIn(text, number) : number;
+}
+
+/** The same as the nearest double. */
+export function numberOf(value: Value, meter: AggregateMeter): number | null {
+  const number = exactOf(value, meter);
+  return number === null ? null : Number(number);
+}
+
+/** An operation on two doubles, and the same on two integers. The second is null if its result is no integer. */
+export type Operation = readonly [
+  ofDoubles: (left: number, right: number) => number,
+  ofIntegers: (left: bigint, right: bigint) => bigint | null,
+];
+
+export const ADDITION: Operation = [(left, right) => left + right, (left, right) => left + right];
+
+const isInteger = (value: Exact): boolean =>
+  typeof value === 'bigint' || Number.isSafeInteger(value);
+
+/** The result is exact if it and both operands are integers of 64 bits. */
+export function calculate(
+  operation: Operation,
+  left: Exact,
+  right: Exact,
+  meter: AggregateMeter,
+): Exact {
+  const double = operation[0](Number(left), Number(right));
+  const isSmall =
+    typeof left === 'number' && typeof right === 'number' && Math.abs(double) < 2 ** 53;
+  if (isSmall || !meter.isExact) return double;
+  meter.work(NUMBER_WORK);
+  const areIntegers = isInteger(left) && isInteger(right);
+  return exact((areIntegers ? operation[1](BigInt(left), BigInt(right)) : null) ?? double);
 }
 
 export function textOf(value: Value, meter: AggregateMeter): string | null {
-  if (typeof value !== 'number') return typeof value === 'string' ? value : null;
+  if (!isNumber(value)) return typeof value === 'string' ? value : null;
   meter.work(NUMBER_WORK);
   return formatNumber(value);
 }
@@ -62,7 +104,7 @@ export function countItems(value: Value, meter: AggregateMeter): void {
 
 export function isTrue(value: Value): boolean {
   if (value === null) return false;
-  return typeof value === 'number' ? value !== 0 && !Number.isNaN(value) : value.length > 0;
+  return isNumber(value) ? value !== 0 && !Number.isNaN(value) : value.length > 0;
 }
 
 export function bytesOf(value: Value): number {
@@ -72,7 +114,7 @@ export function bytesOf(value: Value): number {
 
 /** Numbers come first, then NaN, texts, lists and null. */
 function rankOf(value: Value): number {
-  if (typeof value === 'number') return Number.isNaN(value) ? 1 : 0;
+  if (isNumber(value)) return Number.isNaN(value) ? 1 : 0;
   return typeof value === 'string' ? 2 : value === null ? 4 : 3;
 }
 

@@ -7,6 +7,8 @@
 import { SINCE } from '../../../capabilities.ts';
 import { TYPE } from '../../../commands/collection.ts';
 import { JSON_DOCUMENT } from '../../json/public.ts';
+import type { Language } from '../text/languages.ts';
+import { isPairedWord } from '../text/words.ts';
 import type { VectorOptions } from '../vectors/attribute.ts';
 
 export const SEARCH_INDEXES_MAX = 1024;
@@ -77,6 +79,10 @@ export interface Definition {
   readonly prefixes: readonly string[];
   /** The score of every document, from 0 to 1. */
   readonly score: number;
+  /** The language of queries without LANGUAGE, and of documents that name none. */
+  readonly language: Language;
+  /** The field of a hash, or the JSONPath, in which a document may name its language. Null: there is none. */
+  readonly languageField: string | null;
   /** In folded case. */
   readonly stopWords: ReadonlySet<string>;
   readonly hasOwnStopWords: boolean;
@@ -89,6 +95,9 @@ export interface Definition {
 
 export const attributeNamed = ({ attributes }: Definition, name: string): Attribute | null =>
   attributes.find((attribute) => attribute.name === name) ?? null;
+
+export const isStopWord = ({ stopWords, format }: Definition, word: string): boolean =>
+  stopWords.has(word) && (format === FORMAT.PLAIN || !isPairedWord(word));
 
 export const coversKey = ({ prefixes }: Definition, key: string): boolean =>
   prefixes.some((prefix) => key.startsWith(prefix));

@@ -7,7 +7,10 @@
  *    them needs only `if (keys.isDue) yield`.
  * 3. All strings have one character for each byte.
  */
+
 import type { Span } from '../../../commands/collection.ts';
+import type { Stemmers } from '../../../commands/stemmers.ts';
+import type { Exact } from './numbers.ts';
 
 /** Stored documents count from 0, and fill gaps. Those that the reader has indexed itself start here. */
 export const FIRST_UNSTORED = 2 ** 29;
@@ -47,18 +50,20 @@ export interface Occurrences {
 
 /** Entries by their number, and then by document. A document comes once for each different number. */
 export interface NumberEntries extends Entries {
-  readonly number: number;
+  readonly number: Exact;
 }
 
 export interface NumberRange {
-  readonly min: number;
-  readonly max: number;
+  readonly min: Exact;
+  readonly max: Exact;
   readonly excludesMin: boolean;
   readonly excludesMax: boolean;
 }
 
 /** The content of a document's key. A span is valid until the next call. */
 export interface Source {
+  /** Those of the store that has the key. */
+  readonly stemmers: Stemmers;
   /** For JSON: the document's text. */
   json(): Uint8Array;
   /** For a hash: one field. Null: it is missing. */

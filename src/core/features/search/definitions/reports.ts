@@ -71,10 +71,13 @@ function writeAttribute(out: RespWriter, attribute: Attribute): void {
 }
 
 function describe(definition: Definition): Pairs {
-  const { name, options, keyType, prefixes, score, attributes } = definition;
+  const { name, options, keyType, prefixes, language, languageField, score, attributes } =
+    definition;
   const rule: Pairs = [
     ['key_type', keyType],
     ['prefixes', prefixes],
+    ...(language === 'english' ? [] : [['default_language', language] as const]),
+    ...(languageField === null ? [] : [['language_field', languageField] as const]),
     ['default_score', double(score)],
   ];
   const writeAttributes = (out: RespWriter): void => {

@@ -2,11 +2,13 @@
  * Reads the words of FT.CREATE. The catalog keeps a definition as these words, and every replica reads
  * them again. So words that a release has accepted must keep their meaning.
  */
+
 import { parseDouble } from '../../../../base/double.ts';
 import { refusalOf, refuse } from '../../../budget/refusal.ts';
 import { Arguments, latin1Bytes, spanOfText } from '../../../commands/arguments.ts';
 import { parsePath } from '../../json/public.ts';
 import { foldCase } from '../text/folding.ts';
+import { type Language, languageNamed, unknownLanguage } from '../text/languages.ts';
 import { DEFAULT_STOP_WORDS } from '../text/words.ts';
 import { readVectorOptions, type VectorOptions } from '../vectors/attribute.ts';
 import {
@@ -51,6 +53,11 @@ const UNSUPPORTED = [
 
 const unsupported = (what: string): string => `ERR ${what} is not supported in an index`;
 
+function checkPath(identifier: string, keyType: Definition['keyType']): void {
+  const path = keyType === 'JSON' ? parsePath(spanOfText(identifier)) : null;
+  if (typeof path === 'string') refuse(`Invalid JSONPath '${identifier}': ${path}`);
+}
+
 class SchemaReader {
   readonly #args: Arguments;
   readonly #format: Format;
@@ -84,6 +91,8 @@ class SchemaReader {
       keyType: 'HASH' as Definition['keyType'],
       prefixes: [''],
       score: 1,
+      language: 'english' as Language,
+      languageField: null as string | null,
       stopWords: USUAL_STOP_WORDS,
       hasOwnStopWords: false,
       options: [] as string[],
@@ -92,12 +101,17 @@ class SchemaReader {
       if (this.#takes('ON')) found.keyType = this.#keyType();
       else if (this.#takes('PREFIX')) found.prefixes = this.#prefixes();
       else if (this.#takes('SCORE')) found.score = this.#number('SCORE', 1);
-      else if (this.#takes('LANGUAGE')) this.#language();
-      else if (this.#takes('STOPWORDS')) {
+      else if (this.#takes('LANGUAGE')) found.language = this.#language();
+      else if (this.#format !== FORMAT.PLAIN && this.#takes('LANGUAGE_FIELD')) {
+        found.languageField = this.#name('LANGUAGE_FIELD');
+      } else if (this.#takes('STOPWORDS')) {
         found.stopWords = new Set(this.#list('STOPWORDS').map(foldCase));
         found.hasOwnStopWords = true;
       } else found.options.push(this.#otherOption());
     }
+    // English stop words are ordinary words elsewhere, such as "Not" and "These" in German.
+    if (found.language !== 'english' && !found.hasOwnStopWords) found.stopWords = new Set();
+    if (found.languageField !== null) checkPath(found.languageField, found.keyType);
     return found;
   }
 
@@ -117,9 +131,11 @@ class SchemaReader {
     return prefixes.length === 0 ? [''] : prefixes;
   }
 
-  #language(): void {
-    if (this.#takes('ENGLISH')) return;
-    refuse(unsupported(`LANGUAGE ${this.#word('LANGUAGE')}`));
+  #language(): Language {
+    if (this.#takes('ENGLISH')) return 'english';
+    const name = this.#word('LANGUAGE');
+    if (this.#format === FORMAT.PLAIN) refuse(unsupported(`LANGUAGE ${name}`));
+    return languageNamed(name) ?? refuse(unknownLanguage(this.#args.quoted(this.#at - 1)));
   }
 
   #otherOption(): string {
@@ -134,8 +150,7 @@ class SchemaReader {
   #attribute(position: number, keyType: Definition['keyType']): Attribute {
     const identifier = this.#name('A field');
     const name = this.#takes('AS') ? this.#name('The name after AS') : identifier;
-    const path = keyType === 'JSON' ? parsePath(spanOfText(identifier)) : null;
-    if (typeof path === 'string') refuse(`Invalid JSONPath '${identifier}': ${path}`);
+    checkPath(identifier, keyType);
     if (this.#takes('GEOSHAPE')) refuse(unsupported('GEOSHAPE'));
     const type = this.#oneOf(TYPES);
     if (type === null) refuse(`Invalid field type for field \`${name}\``);

@@ -6,7 +6,9 @@
  * 2. In JSON, every match of the path is a value. If the only match is an array, its elements are.
  *    A null is skipped, but the attribute is not missing then.
  * 3. A value of the wrong type keeps the whole key out of the index.
+ * 4. Numbers are exact (numbers.ts). An index of level 7 rounds them to doubles afterwards.
  */
+
 import { parseDouble } from '../../../../base/double.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
@@ -23,17 +25,21 @@ import {
   select,
 } from '../../json/public.ts';
 import { readingWork } from '../../zsets/public.ts';
+import { type Language, languageNamed } from '../text/languages.ts';
 import { withoutBlanks } from '../text/tags.ts';
 import { packNumbers, vectorBytes } from '../vectors/elements.ts';
-import type { Attribute } from './definition.ts';
+import type { Attribute, Definition } from './definition.ts';
+import { type Exact, exactIn, isWide } from './numbers.ts';
+import type { Source } from './reader.ts';
 
 /** A string for TEXT and TAG, a number for NUMERIC, a place's score for GEO, or a packed vector. */
-export type Value = string | number | Uint8Array;
+export type Value = string | Exact | Uint8Array;
 
 /** Null: the attribute is missing. A string says why the document cannot be indexed. */
 export type Values = readonly Value[] | null | string;
 
 const PLACE_BYTES_MAX = 128;
+const LANGUAGE_BYTES_MAX = 16;
 
 const EXPECTED = {
   TEXT: 'a string',
@@ -51,14 +57,17 @@ function wrongType({ name, type, vector }: Attribute): string {
 }
 
 /** Only a cache. */
-const PATHS = new WeakMap<Attribute, JsonPath>();
+const PATHS = new WeakMap<object, JsonPath>();
 
 /** For an attribute of an index of JSON. */
-export function pathOf(attribute: Attribute): JsonPath {
-  let path = PATHS.get(attribute);
+export const pathOf = (attribute: Attribute): JsonPath =>
+  cachedPath(attribute, attribute.identifier);
+
+function cachedPath(owner: Attribute | Definition, text: string): JsonPath {
+  let path = PATHS.get(owner);
   if (path === undefined) {
-    path = parsePath(spanOf(latin1Bytes(attribute.identifier))) as JsonPath;
-    PATHS.set(attribute, path);
+    path = parsePath(spanOf(latin1Bytes(text))) as JsonPath;
+    PATHS.set(owner, path);
   }
   return path;
 }
@@ -67,6 +76,28 @@ function numberIn({ source, at, bytes }: Span, meter: Meter): number | null {
   meter.spend(readingWork(bytes));
   const number = parseDouble(source, at, at + bytes, 'round');
   return Number.isNaN(number) ? null : number;
+}
+
+/** Only a large number needs its text again. */
+export const exactOf = (double: number, text: Span): Exact =>
+  isWide(double) ? exactIn(latin1(viewOf(text)), double) : double;
+
+/** The language that a document names, or else that of its index. `tree` is null for a hash. */
+export function* languageOf(
+  definition: Definition,
+  source: Source,
+  tree: JsonTree | null,
+): Job<Language> {
+  const { language, languageField } = definition;
+  if (languageField === null) return language;
+  let name = tree === null ? source.field(languageField) : null;
+  if (tree !== null) {
+    const matches = yield* orRefusal(select(tree, cachedPath(definition, languageField).steps));
+    const node = typeof matches === 'string' ? undefined : matches[0];
+    if (node !== undefined && tree.kind(node) === 'string') name = yield* tree.content(node);
+  }
+  const isName = name !== null && name.bytes <= LANGUAGE_BYTES_MAX;
+  return (isName ? languageNamed(latin1(viewOf(name!))) : null) ?? language;
 }
 
 /** A comma or a space stands between the longitude and the latitude. */
@@ -82,7 +113,10 @@ function placeIn(text: Span, meter: Meter): number | null {
 
 /** The value of a hash's field, or of a string in JSON. Null: it has the wrong type. */
 function valueInText({ type, vector }: Attribute, text: Span, meter: Meter): Value | null {
-  if (type === 'NUMERIC') return numberIn(text, meter);
+  if (type === 'NUMERIC') {
+    const number = numberIn(text, meter);
+    return number === null ? null : exactOf(number, text);
+  }
   if (type === 'GEO') return placeIn(text, meter);
   if (type === 'VECTOR' && text.bytes !== vectorBytes(vector!)) return null;
   meter.spend(text.bytes);
@@ -125,7 +159,8 @@ function* valueInNode(attribute: Attribute, tree: JsonTree, node: Node): Job<Val
   const { type } = attribute;
   const kind = tree.kind(node);
   if (type === 'VECTOR') return kind === 'array' ? yield* vectorIn(attribute, tree, node) : null;
-  if (type === 'NUMERIC') return tree.isNumber(node) ? tree.double(node) : null;
+  if (type === 'NUMERIC')
+    return tree.isNumber(node) ? exactOf(tree.double(node), tree.text(node)) : null;
   if (type === 'TAG' && kind === 'boolean') return `${tree.isTrue(node)}`;
   return kind === 'string' ? valueInText(attribute, yield* tree.content(node), tree.meter) : null;
 }

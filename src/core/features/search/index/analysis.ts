@@ -6,14 +6,15 @@ import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import { spanOf } from '../../../commands/collection.ts';
+import type { Stemmers } from '../../../commands/stemmers.ts';
 import { treeOf } from '../../json/public.ts';
-import type { Attribute, Definition } from '../definitions/definition.ts';
+import { type Attribute, type Definition, FORMAT, isStopWord } from '../definitions/definition.ts';
 import type { Source, Vectors } from '../definitions/reader.ts';
-import { type Value, valuesInField, valuesInJson } from '../definitions/values.ts';
+import { languageOf, type Value, valuesInField, valuesInJson } from '../definitions/values.ts';
+import { indexedStemOf, type Language, SNOWBALL_WORK } from '../text/languages.ts';
 import { SOUND_WORK, soundOf } from '../text/sounds.ts';
-import { indexedStemOf } from '../text/stemmer.ts';
 import { tagsOf } from '../text/tags.ts';
-import { TEXT_BYTE_WORK, wordEnd, wordsOf } from '../text/words.ts';
+import { TEXT_BYTE_WORK, Words, wordEnd } from '../text/words.ts';
 import { vectorQuotaBytes } from '../vectors/elements.ts';
 import {
   type DocumentSizes,
@@ -48,6 +49,7 @@ const TERM_WORK = 2 * WORK.CELL;
 const ATTRIBUTE_WORK = WORK.KEY;
 const TOO_MUCH_WORK =
   'Reading the attributes of the document takes too much work. Index fewer or simpler paths, or less text';
+const LONG_TERM = `${DOCUMENT_MAX.WORD_BYTES} bytes in one word or tag`;
 const NO_VECTORS: readonly Uint8Array[] = [];
 
 export interface Analysis extends DocumentSizes {
@@ -98,7 +100,8 @@ export function* analyze(
 
 function* collect(definition: Definition, source: Source, meter: Meter): Job<Outcome> {
   const tree = definition.keyType === 'JSON' ? yield* treeOf(spanOf(source.json()), meter) : null;
-  const collector = new Collector(definition, meter);
+  const language = yield* languageOf(definition, source, tree);
+  const collector = new Collector(definition, meter, source.stemmers, language);
   for (const attribute of definition.attributes) {
     if (attribute.flags.has('NOINDEX')) continue;
     meter.spend(ATTRIBUTE_WORK);
@@ -132,8 +135,9 @@ function hasLongTag(value: string, separator: string): boolean {
   return false;
 }
 
-const hasLongTerm = ({ type, separator }: Attribute, value: string): boolean =>
-  type === 'TAG' ? hasLongTag(value, separator) : hasLongWord(value);
+/** The format of level 7 looks for a long word before it splits a text, and counts no work for the text then. */
+const hasLongTerm = ({ type, separator }: Attribute, value: string, isPlain: boolean): boolean =>
+  type === 'TAG' ? hasLongTag(value, separator) : isPlain && hasLongWord(value);
 
 interface Word {
   readonly positions: Positions;
@@ -147,6 +151,9 @@ class Collector {
   excess: string | null = null;
   readonly #definition: Definition;
   readonly #meter: Meter;
+  readonly #stemmers: Stemmers;
+  readonly #language: Language;
+  readonly #isPlain: boolean;
   readonly #terms = new Map<string, string>();
   readonly #words = new Map<string, Word>();
   readonly #stems = new Map<string, Positions>();
@@ -158,7 +165,10 @@ class Collector {
   #position = 0;
   #length = 0;
 
-  constructor(definition: Definition, meter: Meter) {
+  constructor(definition: Definition, meter: Meter, stemmers: Stemmers, language: Language) {
+    this.#stemmers = stemmers;
+    this.#language = language;
+    this.#isPlain = definition.format === FORMAT.PLAIN;
     this.#definition = definition;
     this.#meter = meter;
     this.#vectors = definition.attributes.map(() => NO_VECTORS);
@@ -174,10 +184,10 @@ class Collector {
     for (const value of values) {
       this.#position += gap;
       if (attribute.type === 'TEXT') gap = TEXT_GAP;
-      if (typeof value === 'number') this.#addTerm(numberTerm(attribute, value));
-      else if (hasLongTerm(attribute, value as string)) {
-        this.excess = `${DOCUMENT_MAX.WORD_BYTES} bytes in one word or tag`;
-      } else if (attribute.type === 'TAG') yield* this.#addTags(attribute, value as string);
+      if (typeof value === 'number' || typeof value === 'bigint') {
+        this.#addTerm(numberTerm(attribute, this.#isPlain ? Number(value) : value));
+      } else if (hasLongTerm(attribute, value as string, this.#isPlain)) this.excess = LONG_TERM;
+      else if (attribute.type === 'TAG') yield* this.#addTags(attribute, value as string);
       else yield* this.#addText(attribute, value as string);
       if (this.excess !== null) return;
       meter.spend(TERM_WORK);
@@ -227,29 +237,41 @@ class Collector {
     const meter = this.#meter;
     if (text === '' && attribute.flags.has('INDEXEMPTY')) this.#addWord(attribute, '');
     meter.spend(WORK.STEP * text.length);
-    for (const word of wordsOf(text)) {
-      if (!this.#definition.stopWords.has(word)) this.#addWord(attribute, word);
+    for (const words = new Words(text, this.#isPlain); words.next(); ) {
+      if (words.to - words.from > DOCUMENT_MAX.WORD_BYTES) this.excess = LONG_TERM;
       if (this.excess !== null) return;
-      meter.spend(TERM_WORK + TEXT_BYTE_WORK * word.length);
+      const { word, pair } = words;
+      if (pair !== null) this.#entryOf(pair).positions.add(attribute, this.#position);
+      if (!isStopWord(this.#definition, word)) this.#addWord(attribute, word);
+      if (this.excess !== null) return;
+      meter.spend((pair === null ? 1 : 2) * TERM_WORK + TEXT_BYTE_WORK * word.length);
       if (meter.isDue) yield;
     }
   }
 
-  #addWord(attribute: Attribute, text: string): void {
-    const position = this.#position++;
-    if (position >= DOCUMENT_MAX.POSITIONS) this.excess = `${DOCUMENT_MAX.POSITIONS} words`;
+  #entryOf(text: string): Word {
     let word = this.#words.get(text);
     if (word === undefined) {
       word = { positions: new Positions(), stem: undefined, sound: undefined };
       this.#words.set(text, word);
       this.#countTerm(escaped(text));
     }
+    return word;
+  }
+
+  #addWord(attribute: Attribute, text: string): void {
+    const position = this.#position++;
+    if (position >= DOCUMENT_MAX.POSITIONS) this.excess = `${DOCUMENT_MAX.POSITIONS} words`;
+    const word = this.#entryOf(text);
     word.positions.add(attribute, position);
     if (text === '') return;
     this.#length += attribute.weight;
     if (attribute.phonetic !== null) this.#addSound(attribute, word, text, position);
     if (attribute.flags.has('NOSTEM')) return;
-    if (word.stem === undefined) word.stem = indexedStemOf(text);
+    if (word.stem === undefined) {
+      word.stem = indexedStemOf(this.#stemmers, this.#language, text);
+      if (this.#language !== 'english') this.#meter.spend(SNOWBALL_WORK);
+    }
     if (word.stem !== null) this.#positionsIn(this.#stems, word.stem).add(attribute, position);
   }
 

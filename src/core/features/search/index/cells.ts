@@ -13,11 +13,13 @@
  * A *term* is a word, a stem, a sound, or an attribute with one tag, one number or no value. Integers are
  * big-endian, so that the documents of a term are in order.
  */
+
 import { getU32BE } from '../../../../base/bytes.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import type { Span } from '../../../commands/collection.ts';
 import { putScore, SCORE_BYTES, scoreIn } from '../../zsets/public.ts';
 import type { Attribute, Definition } from '../definitions/definition.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import type { Occurrences } from '../definitions/reader.ts';
 
 export const KIND = {
@@ -116,14 +118,28 @@ export const textTerm = (start: string, text: string): string => start + escaped
 
 export const missingTerm = ({ position }: Attribute): string => KIND.MISSING + char(position);
 
-export function numberTerm({ position }: Attribute, number: number): string {
-  putScore(SCORE, 0, number);
-  return KIND.NUMBER + char(position) + latin1(SCORE);
+/** A bigint is its nearest double, and then this plus its distance from that double as a u16. */
+const NO_DISTANCE = 0x8000;
+
+export function numberTerm({ position }: Attribute, number: Exact): string {
+  putScore(SCORE, 0, Number(number));
+  const term = KIND.NUMBER + char(position) + latin1(SCORE);
+  if (typeof number === 'number') return term;
+  const distance = NO_DISTANCE + Number(number - BigInt(Number(number)));
+  return term + char(distance >>> 8, distance & 0xff);
+}
+
+/** The number that is all of this span. */
+function exactAt(span: Span): Exact {
+  if (span.bytes === SCORE_BYTES) return scoreIn(span);
+  const distance =
+    (span.source[span.at + SCORE_BYTES]! << 8) | span.source[span.at + SCORE_BYTES + 1]!;
+  return BigInt(scoreIn(span)) + BigInt(distance - NO_DISTANCE);
 }
 
 /** The number in the key of a NUMBER cell. */
-export const numberIn = ({ source, at, bytes }: Span): number =>
-  scoreIn({ source, at: at + bytes - DOCUMENT_BYTES - SCORE_BYTES, bytes: SCORE_BYTES });
+export const numberIn = ({ source, at, bytes }: Span): Exact =>
+  exactAt({ source, at: at + HEAD_BYTES + 2, bytes: bytes - HEAD_BYTES - 2 - DOCUMENT_BYTES });
 
 /**
  * The value of a word's or a stem's cell. For each attribute it has the attribute's position, then the
@@ -223,8 +239,8 @@ export class DocumentCell implements DocumentSizes {
   }
 
   /** For NUMERIC, its different numbers. For GEO, the scores of its places (geo/grid.ts). */
-  numbers(attribute: Attribute): number[] {
-    return this.#rests(KIND.NUMBER, attribute).map(scoreIn);
+  numbers(attribute: Attribute): Exact[] {
+    return this.#rests(KIND.NUMBER, attribute).map(exactAt);
   }
 
   tags(attribute: Attribute): string[] {

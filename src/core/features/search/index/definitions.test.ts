@@ -52,7 +52,7 @@ test('FT.INFO repeats a definition in the order that RedisVL reads', () => {
 
 test.each([
   ['FILTER 1 SCHEMA a TAG', 'FILTER is not supported'],
-  ['LANGUAGE french SCHEMA a TAG', 'LANGUAGE french is not supported'],
+  ['LANGUAGE elvish SCHEMA a TAG', 'LANGUAGE elvish is not supported'],
   ['NOFREQS SCHEMA a TAG', 'NOFREQS is not supported'],
   ['SCHEMA a TEXT PHONETIC dm:de', 'it takes dm:en'],
   ['SCHEMA a GEOSHAPE', 'GEOSHAPE is not supported'],

@@ -1,22 +1,27 @@
 /** The content of a draft's key, for indexing it and for the replies of searches. */
+
 import { latin1Bytes } from '../../../commands/arguments.ts';
 import type { ExpiringFields } from '../../../commands/cells/expiring-fields.ts';
 import { type Collection, type Span, spanOf, viewOf } from '../../../commands/collection.ts';
+import type { Stemmers } from '../../../commands/stemmers.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { textOf } from '../../json/public.ts';
 import { type Definition, KEY_TYPES } from '../definitions/definition.ts';
 import type { Source } from '../definitions/reader.ts';
+import { stemmingOf } from '../text/languages.ts';
 
 /** The tree follows what is `stored`, which includes expired fields. A search sees what is `live`. */
 export type View = 'stored' | 'live';
 
 export class KeySource implements Source {
+  readonly stemmers: Stemmers;
   readonly #collection: Collection;
   /** Null: no field is left out. */
   readonly #expiring: ExpiringFields | null;
 
-  constructor(collection: Collection, view: View) {
+  constructor(collection: Collection, view: View, stemmers: Stemmers) {
+    this.stemmers = stemmers;
     this.#collection = collection;
     this.#expiring = view === 'live' ? collection.expiring : null;
   }
@@ -41,7 +46,7 @@ export class KeySource implements Source {
 /** Null: the key is missing, or has another type than the index's. */
 export function sourceOf(draft: Draft, key: DraftKey, { keyType }: Definition, view: View) {
   if (!key.exists || key.type !== KEY_TYPES[keyType]) return null;
-  return new KeySource(draft.collections.of(key), view);
+  return new KeySource(draft.collections.of(key), view, stemmingOf(draft.store).stemmers!);
 }
 
 /** Only database 0 has indexes. */

@@ -5,6 +5,7 @@ import { WORK } from '../../../budget/budget.ts';
 import { spanOfText } from '../../../commands/arguments.ts';
 import type { Span } from '../../../commands/collection.ts';
 import type { StoreState } from '../../../engine/state.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import {
   FIRST_UNSTORED,
   NO_DOCUMENT,
@@ -77,7 +78,7 @@ export class CellList implements Postings, NumberEntries {
     this.size = to - from + this.#addedTo - this.#addedFrom;
   }
 
-  get number(): number {
+  get number(): Exact {
     return numberIn(this.#added === null ? this.#tree.key : spanOfText(this.#added));
   }
 

@@ -182,7 +182,7 @@ test.each([
   ['*', 'LIMIT 0', 'Bad arguments for LIMIT'],
   ['*', 'HIGHLIGHT', 'HIGHLIGHT of FT.SEARCH is not supported'],
   ['*', 'DIALECT 3', 'DIALECT 3 is not supported'],
-  ['*', 'LANGUAGE german', 'LANGUAGE german is not supported'],
+  ['*', 'LANGUAGE elvish', 'LANGUAGE elvish is not supported'],
   ['*', 'SCORER HAMMING', 'SCORER HAMMING is not supported'],
   ['*', 'NOSUCH', 'Unknown argument `NOSUCH`'],
 ])('%j with %j is refused', (query, options, error) => {

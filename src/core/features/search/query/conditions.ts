@@ -4,6 +4,7 @@ import { refuse } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { isBlank } from '../../../commands/inline.ts';
 import { positionAt } from '../../geo/public.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import { isWordByte, unescaped } from '../text/words.ts';
 import { RESULTS_MAX, shown, unsupported } from './limits.ts';
 import { ANY_RUN } from './patterns.ts';
@@ -107,16 +108,16 @@ export function bracketClause(scanner: Scanner, field: FieldName): Clause {
   if (scanner.takeKeyword('vector_range')) return withinClause(scanner, field);
   if (SHAPE_RELATIONS.some((word) => scanner.takeKeyword(word))) refuse(unsupported('GEOSHAPE'));
   const excludesMin = scanner.take('(');
-  const min = scanner.number();
+  const min = scanner.exactNumber();
   if (!excludesMin && scanner.take(']')) return comparison(field, '==', min);
   scanner.take(',');
   const excludesMax = scanner.take('(');
-  const max = scanner.number();
+  const max = scanner.exactNumber();
   if (scanner.take(']')) {
     return { kind: 'numbers', field, range: { min, max, excludesMin, excludesMax } };
   }
   if (excludesMin || excludesMax) scanner.fail();
-  const circle = circleOf([min, max, scanner.number()], scanner.value());
+  const circle = circleOf([Number(min), Number(max), scanner.number()], scanner.value());
   scanner.expect(']');
   return { kind: 'places', field, circle };
 }
@@ -127,7 +128,7 @@ export const OPERATORS = ['==', '!=', '>=', '<=', '>', '<'] as const;
 export function comparison(
   field: FieldName,
   operator: (typeof OPERATORS)[number],
-  number: number,
+  number: Exact,
 ): Clause {
   if (operator === '!=') return { kind: 'not', part: comparison(field, '==', number) };
   const range = {

@@ -9,6 +9,7 @@
 
 import type { Job } from '../../../budget/job.ts';
 import type { Attribute } from '../definitions/definition.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import { NO_DOCUMENT, type Postings } from '../definitions/reader.ts';
 import type { IndexReader } from '../index/index-reader.ts';
 import { findNearest } from '../vectors/nearest.ts';
@@ -209,7 +210,7 @@ export class Evaluator {
     // Reading an entry and sorting it takes about three steps.
     if (candidates !== null && candidates.count * LOOKUP_STEPS < 3 * plan.size) {
       return yield* rescored(meter, candidates, 1, (document) => {
-        const numbers = indexedValues({ index, meter }, attribute, document) as number[];
+        const numbers = indexedValues({ index, meter }, attribute, document) as Exact[];
         return numbers.some(accepts) ? 0 : DROPPED;
       });
     }

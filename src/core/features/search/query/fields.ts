@@ -1,6 +1,6 @@
 /** Reads the fields of a matching document, as RETURN, SORTBY and LOAD name them. */
 
-import { formatDouble, parseDouble } from '../../../../base/double.ts';
+import { parseDouble } from '../../../../base/double.ts';
 import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import { latin1, spanOfText } from '../../../commands/arguments.ts';
@@ -13,9 +13,10 @@ import {
   select,
   treeOf,
 } from '../../json/public.ts';
-import { type Attribute, attributeNamed } from '../definitions/definition.ts';
+import { type Attribute, attributeNamed, FORMAT } from '../definitions/definition.ts';
+import { type Exact, formatExact } from '../definitions/numbers.ts';
 import type { Source } from '../definitions/reader.ts';
-import { pathOf } from '../definitions/values.ts';
+import { exactOf, pathOf } from '../definitions/values.ts';
 import { formatDistance } from '../vectors/distances.ts';
 import type { Search } from './matches.ts';
 import { LOOKUP_STEPS } from './meter.ts';
@@ -31,7 +32,7 @@ export type Field = { readonly attribute: Attribute | null } & (
 export type Value =
   | { readonly kind: 'missing' | 'null' }
   | { readonly kind: 'text'; readonly text: Span }
-  | { readonly kind: 'number'; readonly number: number; readonly text: Span };
+  | { readonly kind: 'number'; readonly number: Exact; readonly text: Span };
 
 const MISSING: Value = { kind: 'missing' };
 const NULL: Value = { kind: 'null' };
@@ -39,13 +40,14 @@ const NULL: Value = { kind: 'null' };
 const NUMBER_BYTES_MAX = 64;
 
 /** A whole number keeps its digits, which may be more than a double holds. */
-function numberValue(text: Span): Value {
+function numberValue(text: Span, { index }: Search): Value {
   const { source, at, bytes } = text;
-  const number =
+  const double =
     bytes > NUMBER_BYTES_MAX ? Number.NaN : parseDouble(source, at, at + bytes, 'round');
-  if (Number.isNaN(number)) return { kind: 'text', text };
+  if (Number.isNaN(double)) return { kind: 'text', text };
+  const number = index.definition.format === FORMAT.PLAIN ? double : exactOf(double, text);
   const isPlain = /^(?:0|-?[1-9]\d*)$/.test(latin1(viewOf(text)));
-  return { kind: 'number', number, text: isPlain ? text : spanOfText(formatDouble(number)) };
+  return { kind: 'number', number, text: isPlain ? text : spanOfText(formatExact(number)) };
 }
 
 /** A name is that of a distance or an attribute, or else a field of a hash or a JSONPath. It may refuse. */
@@ -70,7 +72,7 @@ export function indexedValues(
   { index, meter }: Pick<Search, 'index' | 'meter'>,
   attribute: Attribute,
   document: number,
-): number[] | string[] {
+): Exact[] | string[] {
   const indexed = index.document(document);
   const values = attribute.type === 'TAG' ? indexed.tags(attribute) : indexed.numbers(attribute);
   meter.count(LOOKUP_STEPS + indexed.steps);
@@ -126,7 +128,9 @@ export class DocumentFields {
       case 'hash': {
         const text = this.source.field(field.name);
         if (text === null) return MISSING;
-        return field.attribute?.type === 'NUMERIC' ? numberValue(text) : { kind: 'text', text };
+        return field.attribute?.type === 'NUMERIC'
+          ? numberValue(text, search)
+          : { kind: 'text', text };
       }
       case 'json':
         return yield* this.#firstMatch(field.path);
@@ -141,8 +145,9 @@ export class DocumentFields {
     if (node === undefined) return MISSING;
     const kind = tree.kind(node);
     if (kind === 'null') return NULL;
-    if (kind === 'boolean') return numberValue(spanOfText(tree.isTrue(node) ? '1' : '0'));
-    if (tree.isNumber(node)) return numberValue(tree.text(node));
+    if (kind === 'boolean')
+      return numberValue(spanOfText(tree.isTrue(node) ? '1' : '0'), this.#search);
+    if (tree.isNumber(node)) return numberValue(tree.text(node), this.#search);
     return { kind: 'text', text: kind === 'string' ? yield* tree.content(node) : tree.text(node) };
   }
 }

@@ -116,7 +116,7 @@ export function* prepareSearch(
   if (definition === null) refuse(noSuchIndex(keys, `No such index ${args.quoted(1)}`));
   if (args.bytes[2]! > QUERY_BYTES_MAX) refuse(`ERR A query has at most ${QUERY_BYTES_MAX} bytes`);
   keys.spend(QUERY_BYTE_WORK * args.bytes[2]!);
-  const query = parseQuery(args.text(2), options);
+  const query = parseQuery(args.text(2), options, definition);
   const index = yield* openIndex(keys, definition);
   if (typeof index === 'string') refuse(index);
   const search = new Search(keys, index, query, options);

@@ -2,6 +2,8 @@
 
 import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
+import { FORMAT, formatAt } from '../definitions/definition.ts';
+import { type Language, languageNamed, unknownLanguage } from '../text/languages.ts';
 import { LIST_ITEMS_MAX, NAME_BYTES_MAX, unsupported } from './limits.ts';
 import type { Dialect } from './parser.ts';
 import { SCORERS, type ScorerName } from './scores.ts';
@@ -12,6 +14,8 @@ export class QueryOptions {
   dialect: Dialect = 1;
   scorer: ScorerName = 'BM25STD';
   tanhFactor = 4;
+  /** The language in which the query's words are stemmed. Null: that of the index. */
+  language: Language | null = null;
   /** A word does not match other words with its stem. */
   isVerbatim = false;
   /** The query's stop words are not dropped. */
@@ -115,10 +119,12 @@ function readScorer(reader: OptionReader): ScorerName {
   refuse(`${unsupported(`SCORER ${args.quoted(word)}`)}. Use one of ${SCORERS.join(', ')}.`);
 }
 
-function checkLanguage(reader: OptionReader): void {
+function readLanguage(reader: OptionReader, level: number): Language {
   const word = reader.next();
-  if (reader.args.is(word, 'ENGLISH')) return;
-  refuse(`${unsupported(`LANGUAGE ${reader.args.quoted(word)}`)}. Words are stemmed as English.`);
+  if (reader.args.is(word, 'ENGLISH')) return 'english';
+  const name = reader.args.quoted(word);
+  if (formatAt(level) !== FORMAT.PLAIN) return languageNamed(name) ?? refuse(unknownLanguage(name));
+  refuse(`${unsupported(`LANGUAGE ${name}`)}. Words are stemmed as English.`);
 }
 
 /** False: no shared option comes next. */
@@ -130,7 +136,7 @@ export function takeQueryOption(reader: OptionReader, options: QueryOptions): bo
   else if (reader.take('VERBATIM')) options.isVerbatim = true;
   else if (reader.take('NOSTOPWORDS')) options.keepsStopWords = true;
   else if (reader.take('INORDER')) options.isInOrder = true;
-  else if (reader.take('LANGUAGE')) checkLanguage(reader);
+  else if (reader.take('LANGUAGE')) options.language = readLanguage(reader, options.level);
   // In Redis a search returns what it has found when the time is up. Here it is always complete.
   else if (reader.take('TIMEOUT')) reader.integer();
   else if (reader.take('SLOP')) {

@@ -9,12 +9,14 @@
  *
  * In dialect 1, plain words that follow each other are one primary. So `-`, `|` and a field's name
  * apply to all of them. Punctuation without a meaning separates words, as it does in documents.
+ * For an index of level 8, a word may be a term with several words (splitting.ts).
  */
 
 import { refuse } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
+import { type Definition, FORMAT } from '../definitions/definition.ts';
 import { foldCase } from '../text/folding.ts';
-import { isWordByte, wordsOf } from '../text/words.ts';
+import { isWordByte, unescaped } from '../text/words.ts';
 import {
   attributesOf,
   bracketClause,
@@ -27,6 +29,7 @@ import { QUERY_DEPTH_MAX } from './limits.ts';
 import type { QueryOptions } from './options.ts';
 import { ANY_RUN } from './patterns.ts';
 import { boundedPattern, patternTerm, Scanner } from './scanner.ts';
+import { joined, phraseWords, splitTerm } from './splitting.ts';
 import type { Clause, Nearest, Query, Term } from './syntax.ts';
 
 export type Dialect = 1 | 2;
@@ -37,20 +40,27 @@ const MEANINGLESS = ',.!?/&#+^`<>=';
 const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
 /** It may refuse. */
-export function parseQuery(text: string, { dialect, parameters, level }: QueryOptions): Query {
-  return new Parser(new Scanner(text, parameters, level), dialect).query();
+export function parseQuery(text: string, options: QueryOptions, index: Splitting): Query {
+  const { dialect, parameters, level } = options;
+  return new Parser(new Scanner(text, parameters, level), dialect, index).query();
 }
 
-const joined = (kind: 'and' | 'or', parts: Clause[]): Clause =>
-  parts.length === 1 ? parts[0]! : { kind, parts };
+/** What decides how an index splits its text. */
+type Splitting = Pick<Definition, 'format' | 'stopWords'>;
 
 class Parser {
   readonly #scanner: Scanner;
   readonly #dialect: Dialect;
+  readonly #isPlain: boolean;
+  readonly #stopWords: ReadonlySet<string>;
+  /** The text of the last term, with its backslashes. */
+  #written = '';
   #depth = 0;
   #nearest: Nearest | null = null;
 
-  constructor(scanner: Scanner, dialect: Dialect) {
+  constructor(scanner: Scanner, dialect: Dialect, { format, stopWords }: Splitting) {
+    this.#isPlain = format === FORMAT.PLAIN;
+    this.#stopWords = stopWords;
     this.#scanner = scanner;
     this.#dialect = dialect;
   }
@@ -68,8 +78,15 @@ class Parser {
       const next = scanner.peek();
       if (next === '' || scanner.text.startsWith('=>', scanner.at)) return next;
       const isApostrophe = next === "'" && !this.#opensQuote();
-      if (!isApostrophe && !MEANINGLESS.includes(next)) return next;
+      const isHyphen = next === '-' && this.#isHyphen();
+      if (!isApostrophe && !isHyphen && !MEANINGLESS.includes(next)) return next;
     }
+  }
+
+  /** A `-` that ends a word, as in "pre- and post-", negates nothing. */
+  #isHyphen(): boolean {
+    const { text, at, isAfterWord } = this.#scanner;
+    return !this.#isPlain && isAfterWord && !'(@"$'.includes(text[at + 1] ?? ' ');
   }
 
   #opensQuote(): boolean {
@@ -147,7 +164,7 @@ class Parser {
     scanner.countTerms(1);
     if (next === '@') return this.#fieldClause();
     if (next === '"' || next === "'") return this.#phrase();
-    if (next === '%') return { kind: 'word', term: this.#fuzzy() };
+    if (next === '%') return this.#clauseOf(this.#fuzzy());
     const { at } = scanner;
     if (scanner.takeKeyword('ismissing') && scanner.take('(') && scanner.peek() === '@') {
       const field = scanner.field();
@@ -166,7 +183,7 @@ class Parser {
     const scanner = this.#scanner;
     const field = scanner.field();
     const operator = OPERATORS.find((it) => scanner.take(it));
-    if (operator !== undefined) return comparison(field, operator, scanner.number());
+    if (operator !== undefined) return comparison(field, operator, scanner.exactNumber());
     const fields = [field];
     while (scanner.take('|')) {
       scanner.countTerms(1);
@@ -193,12 +210,9 @@ class Parser {
   #phrase(): Clause {
     const scanner = this.#scanner;
     const text = scanner.quoted();
-    if (scanner.takeAdjacent('*')) return { kind: 'word', term: patternTerm(text + ANY_RUN) };
-    const words: string[] = [];
-    for (const word of wordsOf(text)) {
-      scanner.countTerms(1);
-      words.push(word);
-    }
+    this.#written = text;
+    if (scanner.takeAdjacent('*')) return this.#clauseOf(patternTerm(text + ANY_RUN));
+    const words = phraseWords(scanner, text, this.#isPlain);
     return words.length === 0 && text !== '' ? joined('or', []) : { kind: 'phrase', words };
   }
 
@@ -212,7 +226,20 @@ class Parser {
   }
 
   #wordOrParameter(): string {
-    return this.#scanner.peek() === '$' ? this.#scanner.parameterText() : this.#scanner.word();
+    const scanner = this.#scanner;
+    if (scanner.peek() === '$') {
+      this.#written = scanner.parameterText();
+      return this.#written;
+    }
+    if (this.#isPlain) return scanner.word();
+    this.#written = scanner.joinedWords();
+    return unescaped(this.#written);
+  }
+
+  /** `term` is the one that was read last. */
+  #clauseOf(term: Term): Clause {
+    if (this.#isPlain) return { kind: 'word', term };
+    return splitTerm(this.#scanner, term, this.#written, this.#stopWords);
   }
 
   /** The end of the number that starts here, or -1. */
@@ -224,15 +251,18 @@ class Parser {
   #term(): Term {
     const scanner = this.#scanner;
     const wildcard = scanner.wildcard();
+    this.#written = wildcard?.text ?? '';
     if (wildcard !== null) return wildcard;
     const { at } = scanner;
     const numberEnd = this.#numberEnd();
-    if (numberEnd >= 0) {
+    if (numberEnd >= 0 && this.#isPlain) {
       scanner.at = numberEnd;
       return { kind: 'exact', text: scanner.text.slice(at, numberEnd) };
     }
+    const sign = numberEnd >= 0 && scanner.takeAdjacent('-') ? '-' : '';
     const start = scanner.takeAdjacent('*') ? ANY_RUN : '';
-    const text = this.#wordOrParameter();
+    const text = sign + this.#wordOrParameter();
+    this.#written = sign + this.#written;
     const end = scanner.takeAdjacent('*') ? ANY_RUN : '';
     return start + end === '' ? { kind: 'exact', text } : patternTerm(start + text + end);
   }
@@ -240,7 +270,7 @@ class Parser {
   #words(): Clause {
     const scanner = this.#scanner;
     let term = this.#term();
-    const parts: Clause[] = [{ kind: 'word', term }];
+    const parts: Clause[] = [this.#clauseOf(term)];
     while (
       this.#dialect === 1 &&
       term.kind === 'exact' &&
@@ -254,7 +284,7 @@ class Parser {
         break;
       }
       scanner.countTerms(1);
-      parts.push({ kind: 'word', term });
+      parts.push(this.#clauseOf(term));
     }
     return joined('and', parts);
   }

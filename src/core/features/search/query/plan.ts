@@ -4,7 +4,9 @@
  * Each part of a plan has a `size`, which is at least the number of its matches. The parts of an
  * intersection run in the order of their sizes, so that each tests only what the smaller ones have left.
  */
+
 import type { Attribute } from '../definitions/definition.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import type { NumberRange, Postings } from '../definitions/reader.ts';
 import type { VectorClause } from './syntax.ts';
 
@@ -38,7 +40,7 @@ export type Plan = { readonly size: number } & (
       readonly kind: 'numbers';
       readonly attribute: Attribute;
       readonly ranges: readonly NumberRange[];
-      readonly accepts: (number: number) => boolean;
+      readonly accepts: (number: Exact) => boolean;
     }
   | { readonly kind: 'keys'; readonly keys: readonly string[] }
   | {

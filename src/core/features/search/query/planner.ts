@@ -5,13 +5,21 @@
 
 import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
+import { storeOf } from '../../../engine/transactions/call.ts';
 import { Circle, Position, tilesOf } from '../../geo/public.ts';
-import { type Attribute, type AttributeType, attributeNamed } from '../definitions/definition.ts';
+import {
+  type Attribute,
+  type AttributeType,
+  attributeNamed,
+  FORMAT,
+  isStopWord,
+} from '../definitions/definition.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import type { NumberRange, Postings } from '../definitions/reader.ts';
 import type { IndexReader } from '../index/index-reader.ts';
 import { foldCase } from '../text/folding.ts';
+import { stemmingOf, stemOf } from '../text/languages.ts';
 import { soundOf } from '../text/sounds.ts';
-import { stemOf } from '../text/stemmer.ts';
 import { normalTag } from '../text/tags.ts';
 import { queryVectorFault } from '../vectors/distances.ts';
 import { EXPANSIONS_MAX, shown } from './limits.ts';
@@ -212,8 +220,14 @@ export class Planner {
     return { size: postings.size, open: isKept ? constant(postings) : counted, fields };
   }
 
+  /** The stem of a folded word in the query's language. */
+  stemOf(word: string): string {
+    const language = this.#options.language ?? this.#index.definition.language;
+    return stemOf(stemmingOf(storeOf(this.#meter.keys)).stemmers!, language, word);
+  }
+
   #isDropped(word: string): boolean {
-    return !this.#options.keepsStopWords && this.#index.definition.stopWords.has(word);
+    return !this.#options.keepsStopWords && isStopWord(this.#index.definition, word);
   }
 
   #wordsPlan(all: readonly WordList[], { weight }: Scope): Plan {
@@ -232,7 +246,7 @@ export class Planner {
     const lists = [this.#list(() => index.word(word), fields)];
     if (!isStemmed || word === '') return this.#wordsPlan(lists, scope);
     lists.push(...this.#soundLists(word, texts, scope));
-    const stem = stemOf(word);
+    const stem = this.stemOf(word);
     lists.push(this.#list(() => index.stem(stem), fields));
     if (stem !== word) {
       const stemmed = texts.filter(({ flags }) => !flags.has('NOSTEM')).map((it) => it.position);
@@ -325,17 +339,19 @@ export class Planner {
     return { kind: 'lists', lists, weight, size: totalSize(lists) };
   }
 
-  #numbersPlan(attribute: Attribute, ranges: NumberRange[], accepts: (number: number) => boolean) {
+  #numbersPlan(attribute: Attribute, ranges: NumberRange[], accepts: (number: Exact) => boolean) {
     this.#meter.count(2 * LOOKUP_STEPS * ranges.length);
     const size = totalSize(ranges.map((range) => this.#index.numbers(attribute, range)));
     return { kind: 'numbers', attribute, ranges, accepts, size } satisfies Plan;
   }
 
-  #numbers(field: FieldName, range: NumberRange): Plan {
+  #numbers(field: FieldName, exact: NumberRange): Plan {
+    const isPlain = this.#index.definition.format === FORMAT.PLAIN;
+    const range = isPlain ? { ...exact, min: Number(exact.min), max: Number(exact.max) } : exact;
     const attribute = this.#attribute(field, 'NUMERIC');
     const { min, max, excludesMin, excludesMax } = range;
     if (attribute === null || min > max) return NOTHING;
-    const accepts = (number: number): boolean =>
+    const accepts = (number: Exact): boolean =>
       (excludesMin ? number > min : number >= min) && (excludesMax ? number < max : number <= max);
     return this.#numbersPlan(attribute, [range], accepts);
   }
@@ -353,7 +369,7 @@ export class Planner {
     const place = new Position();
     return this.#numbersPlan(attribute, ranges, (score) => {
       this.#meter.count(LOOKUP_STEPS / 4);
-      return area.distanceIfInside(place.decode(score)) >= 0;
+      return area.distanceIfInside(place.decode(Number(score))) >= 0;
     });
   }
 

@@ -5,11 +5,13 @@
  * lookup. So if many documents match, the index is first read in the wanted order, which gives a short
  * list that holds the first results.
  */
+
 import { Heap } from '../../../../base/heap.ts';
 import type { Job } from '../../../budget/job.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { viewOf } from '../../../commands/collection.ts';
 import type { Attribute } from '../definitions/definition.ts';
+import type { Exact } from '../definitions/numbers.ts';
 import { FIRST_UNSTORED, NO_DOCUMENT, type NumberRange } from '../definitions/reader.ts';
 import { foldCase } from '../text/folding.ts';
 import { DocumentFields, type Field, indexedValues } from './fields.ts';
@@ -23,7 +25,7 @@ export interface Sorting {
 }
 
 /** Null is a missing value. It comes last in both directions. */
-export type SortValue = number | string | null;
+export type SortValue = Exact | string | null;
 
 export interface Result {
   readonly document: number;
@@ -60,7 +62,8 @@ const orMissing = (number: number | null): number | null => (Number.isNaN(number
 function compareValues(one: SortValue, other: SortValue, isDescending: boolean): number {
   if (one === other) return 0;
   if (one === null || other === null) return one === null ? 1 : -1;
-  const isLess = typeof one === typeof other ? one < other : typeof one === 'number';
+  const isText = typeof one === 'string';
+  const isLess = isText === (typeof other === 'string') ? one < other : !isText;
   return isLess === isDescending ? 1 : -1;
 }
 
@@ -69,9 +72,9 @@ function* sortValueOf(search: Search, sorting: Sorting, document: number): Job<S
   if (field.kind === 'distance') return orMissing(search.distanceOf(field.name, document));
   const numeric = indexedAs('NUMERIC', field);
   if (numeric !== null) {
-    const numbers = indexedValues(search, numeric, document) as number[];
-    const pick = isDescending ? Math.max : Math.min;
-    return numbers.length === 0 ? null : numbers.reduce((one, other) => pick(one, other));
+    const numbers = indexedValues(search, numeric, document) as Exact[];
+    const pick = (one: Exact, other: Exact): Exact => (one < other === isDescending ? other : one);
+    return numbers.length === 0 ? null : numbers.reduce(pick);
   }
   const flags = field.attribute?.flags;
   const tagged = flags?.has('UNF') ? null : indexedAs('TAG', field);
@@ -96,7 +99,7 @@ function* firstByNumber(search: Search, hits: Hits | null, sorting: Sorting, cou
   const found = new Hits();
   // A document with several numbers comes several times.
   const first = new Set<number>();
-  let last = Number.NaN;
+  let last: Exact = Number.NaN;
   let allowed = walkLimit(hits);
   for (let document = entries.next(); document !== NO_DOCUMENT; document = entries.next()) {
     if (first.size === count && entries.number !== last) break;

@@ -4,6 +4,7 @@ import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { KEY_BYTES_MAX } from '../../../types.ts';
+import { exactIn } from '../definitions/numbers.ts';
 import { circleOf } from './conditions.ts';
 import { LIST_ITEMS_MAX, RESULTS_MAX, unsupported } from './limits.ts';
 import type { SearchMeter } from './meter.ts';
@@ -77,7 +78,9 @@ function numberIn(reader: OptionReader, text: string): number {
 function readNumericFilter(reader: OptionReader, { query }: SearchRequest): void {
   const field = { name: reader.name(), offset: 0 };
   const [low, high] = [reader.name(), reader.name()];
-  const [min, max] = [low, high].map((text) => numberIn(reader, text.replace(/^\(/, '')));
+  const [min, max] = [low, high]
+    .map((text) => text.replace(/^\(/, ''))
+    .map((text) => exactIn(text, numberIn(reader, text)));
   const range = { min: min!, max: max!, excludesMin: low[0] === '(', excludesMax: high[0] === '(' };
   query.filters.push({ kind: 'numbers', field, range });
 }

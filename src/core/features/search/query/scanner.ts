@@ -1,8 +1,10 @@
 /** A place in the text of a query, and the small things that can be read there. */
+
 import { parseDouble } from '../../../../base/double.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { isBlank } from '../../../commands/inline.ts';
+import { type Exact, exactIn } from '../definitions/numbers.ts';
 import { isWordByte, unescaped, wordEnd } from '../text/words.ts';
 import { PATTERN_BYTES_MAX, QUERY_BYTES_MAX, QUERY_TERMS_MAX, shown } from './limits.ts';
 import { ANY_CHARACTER, ANY_RUN } from './patterns.ts';
@@ -21,6 +23,10 @@ export const numberOf = (text: string): number =>
   text.length > NUMBER_BYTES_MAX
     ? Number.NaN
     : parseDouble(latin1Bytes(text), 0, text.length, 'round');
+
+/** One of these between two words belongs to a term, as in `XR-200`, `10:30` and `me@example.com`. An `@` that names a field does not. */
+const JOINER = /[-.:](?=[\w\x80-\xff])|@(?=[\w\x80-\xff])(?![\w\x80-\xff]+(?:\\| *[:|=!<>]))/y;
+const ENDS_WITH_WIDE_BLANK = /(?:\xc2\xa0|\xe3\x80\x80|\xe2\x80[\x80-\x8a\xaf])$/;
 
 export class Scanner {
   readonly text: string;
@@ -106,6 +112,23 @@ export class Scanner {
     return unescaped(this.text.slice(from, this.at));
   }
 
+  /** Whether a word ends directly before this place. */
+  get isAfterWord(): boolean {
+    const before = this.text.slice(Math.max(0, this.at - 3), this.at);
+    return isWordByte(this.text.charCodeAt(this.at - 1)) && !ENDS_WITH_WIDE_BLANK.test(before);
+  }
+
+  /** The word that starts here and those that are joined to it, with their escapes. */
+  joinedWords(): string {
+    const from = this.at;
+    for (this.word(); this.isAfterWord; this.word()) {
+      JOINER.lastIndex = this.at;
+      if (!JOINER.test(this.text)) break;
+      this.at++;
+    }
+    return this.text.slice(from, this.at);
+  }
+
   field(): FieldName {
     this.expect('@');
     return { offset: this.at - 1, name: this.word() };
@@ -139,13 +162,17 @@ export class Scanner {
     return unescaped(text.slice(from, this.at));
   }
 
-  /** A number, `inf`, or a parameter that may have a sign before it. */
   number(): number {
+    return Number(this.exactNumber());
+  }
+
+  /** A number, `inf`, or a parameter that may have a sign before it. */
+  exactNumber(): Exact {
     const isNegated = this.peek() === '-' && this.text[this.at + 1] === '$';
     if (isNegated || this.text.startsWith('+$', this.at)) this.at++;
     const from = this.at;
     const text = this.value();
-    const number = numberOf(text);
+    const number = exactIn(text, numberOf(text));
     if (!Number.isNaN(number)) return isNegated ? -number : number;
     if (this.text[from] === '$') {
       const name = this.text.slice(from + 1, this.at);

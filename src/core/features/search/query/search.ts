@@ -1,4 +1,5 @@
 /** FT.SEARCH, and its reply in RESP2 and RESP3. */
+
 import { formatDouble } from '../../../../base/double.ts';
 import type { Job } from '../../../budget/job.ts';
 import { orRefusal, refuse } from '../../../budget/refusal.ts';
@@ -9,6 +10,7 @@ import type { KeySpace } from '../../../commands/key-space.ts';
 import { commands, NO_KEY } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { ROW_END, writeEnd, writeStart } from '../aggregate/frame.ts';
+import { formatExact } from '../definitions/numbers.ts';
 import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
 import { DocumentFields, type Field, fieldNamed } from './fields.ts';
 import { shown } from './limits.ts';
@@ -88,7 +90,7 @@ class ResultWriter {
       const out = this.#label('sortkey');
       if (sortValue === null) out.null();
       else
-        out.string(typeof sortValue === 'number' ? `#${formatDouble(sortValue)}` : `$${sortValue}`);
+        out.string(typeof sortValue === 'string' ? `$${sortValue}` : `#${formatExact(sortValue)}`);
     }
     if (!hasContent) return;
     const out = this.#label('extra_attributes');

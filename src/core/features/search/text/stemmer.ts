@@ -12,8 +12,6 @@
 
 /** No English word is longer. The limit bounds the work for other data. */
 const STEMMED_BYTES_MAX = 64;
-/** As in Redis, documents are not found by the stem of a shorter word. */
-const INDEXED_STEM_BYTES_MIN = 4;
 
 // biome-ignore format: a table
 const IRREGULAR = new Map([
@@ -110,7 +108,7 @@ function withoutLastLetter(word: string, r1: number, r2: number): string {
 }
 
 /** The stem of a word whose case is folded. Bytes other than ASCII's vowels count as consonants. */
-export function stemOf(folded: string): string {
+export function englishStemOf(folded: string): string {
   if (folded.length <= 2 || folded.length > STEMMED_BYTES_MAX) return folded;
   const irregular = IRREGULAR.get(folded);
   if (irregular !== undefined) return irregular;
@@ -126,10 +124,4 @@ export function stemOf(folded: string): string {
   word = replaced(word, STEP_3, word.endsWith('ative') ? r2 : r1);
   word = withoutLastLetter(replaced(word, STEP_4, r2), r1, r2);
   return hasY ? word.replaceAll('Y', 'y') : word;
-}
-
-/** The stem under which an index also lists a word of a document. Null: it lists only the word. */
-export function indexedStemOf(folded: string): string | null {
-  const stem = folded.length < INDEXED_STEM_BYTES_MIN ? folded : stemOf(folded);
-  return stem === folded ? null : stem;
 }

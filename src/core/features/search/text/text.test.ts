@@ -1,14 +1,23 @@
 import { expect, test } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../../base/text.ts';
+import { snowball } from '../../../../stemmers/snowball.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { foldCase } from './folding.ts';
+import { indexedStemOf, stemOf } from './languages.ts';
 import { soundOf } from './sounds.ts';
-import { indexedStemOf, stemOf } from './stemmer.ts';
 import { tagsOf } from './tags.ts';
-import { wordsOf } from './words.ts';
+import { Words } from './words.ts';
 
 const bytesOf = (text: string): string => latin1(encodeUtf8(text));
 const textOf = (bytes: string): string => decodeUtf8(latin1Bytes(bytes));
+
+function wordsOf(text: string, isPlain: boolean): string[] {
+  const found: string[] = [];
+  for (const words = new Words(bytesOf(text), isPlain); words.next(); ) {
+    found.push(textOf(words.pair === null ? words.word : `${words.word}+${words.pair}`));
+  }
+  return found;
+}
 
 test.each([
   ['Running dogs, not-cats', ['running', 'dogs', 'not', 'cats']],
@@ -16,8 +25,32 @@ test.each([
   ['a\\.b c\\\\ d\\ e f\\', ['a.b', 'c\\', 'd e', 'f']],
   ['ÉTÉ à 東京', ['été', 'à', '東京']],
   [' ,; ', []],
-])('the words of %j are %j', (text, words) => {
-  expect([...wordsOf(bytesOf(text))].map(textOf)).toEqual(words);
+])('at level 7 the words of %j are %j', (text, words) => {
+  expect(wordsOf(text, true)).toEqual(words);
+});
+
+test.each([
+  ['Press “Refund”—the customer’s…', ['press', 'refund', 'the', 'customer', 's']],
+  ['„Größe“\u00a0«ÉTÉ»\u3000¿qué?\u200b5€ Acme®', ['größe', 'été', 'qué', '5', 'acme']],
+  ['\ufeffSilben\u00adtrennung ＡＢｃ１２', ['silbentrennung', 'abc12']],
+  ['हिन्दी। العربية، x', ['हिन्दी', 'العربية', 'x']],
+  ['Linuxの設定、2つ', ['linux', 'の+の設', '設+設定', '定', '2', 'つ']],
+  ['한국 葛\u{e0100}𠮷 a🍕', ['한+한국', '국', '葛+葛𠮷', '𠮷', 'a', '🍕']],
+  ['a\\.b c\\_d C:\\Users\\山 e\\’f g\\', ['a.b', 'c_d', 'c', 'users', '山', 'e’f', 'g']],
+  ['用户\\.张三', ['用户.张三']],
+])('the words and pairs of %j are %j', (text, words) => {
+  expect(wordsOf(text, false)).toEqual(words);
+});
+
+test('a word has the offsets of its bytes, and bytes that are not UTF-8 are letters', () => {
+  const words = new Words(`${bytesOf('“Ab” ')}\xe2\x80 \xff`, false);
+  const found: [number, number][] = [];
+  while (words.next()) found.push([words.from, words.to]);
+  expect(found).toEqual([
+    [3, 5],
+    [9, 11],
+    [12, 13],
+  ]);
 });
 
 test('case is folded beyond ASCII, and bytes that are not UTF-8 stay', () => {
@@ -45,11 +78,15 @@ const STEMS = `
 test('words have the stems of Porter2', () => {
   const pairs = STEMS.trim().split(/\s+/);
   const words = pairs.map((pair) => pair.split(':')[0]!);
-  expect(words.map((word) => `${word}:${stemOf(word)}`)).toEqual(pairs);
+  expect(words.map((word) => `${word}:${stemOf(snowball, 'english', word)}`)).toEqual(pairs);
 });
 
 test('an index lists a stem only if it differs from a word of at least four bytes', () => {
-  expect(['runs', 'rain', 'ads'].map(indexedStemOf)).toEqual(['run', null, null]);
+  expect(['runs', 'rain', 'ads'].map((it) => indexedStemOf(snowball, 'english', it))).toEqual([
+    'run',
+    null,
+    null,
+  ]);
 });
 
 // biome-ignore format: a table

@@ -2,11 +2,20 @@
  * Splits text into the words that an index stores and a query asks for. Strings have one character
  * for each byte. Stored indexes depend on these rules, so they never change.
  *
- * 1. A word consists of ASCII letters and digits, `_`, and all bytes beyond ASCII.
- * 2. A backslash keeps the next byte in the word, and is itself dropped.
- * 3. Words have their case folded.
+ * 1. A word consists of ASCII letters and digits, `_`, and the letters beyond ASCII (characters.ts).
+ *    Bytes that are not UTF-8 count as letters.
+ * 2. A backslash keeps a following separator or `_` in the word, and is itself dropped.
+ * 3. Words have their case folded. They lose invisible characters, and full-width letters and digits
+ *    become those of ASCII.
+ * 4. In scripts without blanks, each character is a word. An index also lists it together with the next
+ *    one, as a *pair* at the same position. So a query finds any run of characters without a dictionary.
+ * 5. An index of level 7 has the *plain* rules: all bytes beyond ASCII are letters, a backslash keeps any
+ *    byte, and only the case is folded.
+ * 6. A text that is one word by the plain rules and has an escaped separator stays that word. It is a
+ *    name, such as a namespace of LangGraph's store, and must not be found by a part of it.
  */
-import { foldCase } from './folding.ts';
+import { ROLE, roleOf } from './characters.ts';
+import { characterBytes, foldCase } from './folding.ts';
 
 const BACKSLASH = 0x5c;
 
@@ -27,7 +36,7 @@ export const isWordByte = (byte: number): boolean =>
   byte === 0x5f ||
   byte >= 0x80;
 
-/** The end of the word that starts at `from`. It is `from` if no word starts there. */
+/** The end of the word that starts at `from`, by the plain rules. It is `from` if no word starts there. */
 export function wordEnd(text: string, from: number): number {
   let at = from;
   while (at < text.length) {
@@ -43,11 +52,121 @@ export function wordEnd(text: string, from: number): number {
 export const unescaped = (text: string): string =>
   text.includes('\\') ? text.replace(/\\(.)/gs, '$1') : text;
 
-/** The words of a text in their order, including stop words. */
-export function* wordsOf(text: string): Generator<string, void, void> {
-  for (let at = 0; at < text.length; at++) {
-    const end = wordEnd(text, at);
-    if (end > at) yield foldCase(unescaped(text.slice(at, end)));
-    at = end;
+const ESCAPED_SEPARATOR = /\\[^\w\x80-\xff]/;
+const FULL_WIDTH = /^\xef(?:\xbc[\x90-\x99\xa1-\xba]|\xbd[\x81-\x9a])/;
+
+export const hasEscapedSeparator = (text: string): boolean =>
+  text.includes('\\') && ESCAPED_SEPARATOR.test(text);
+
+/** Rule 3, apart from the case. */
+function simplified(word: string): string {
+  return word.replace(/[\xc2-\xf4][\x80-\xbf]+/g, (found) => {
+    const bytes = characterBytes(found, 0);
+    if (bytes > 1 && roleOf(found, 0, bytes) === ROLE.INVISIBLE) return found.slice(bytes);
+    if (!FULL_WIDTH.test(found)) return found;
+    const ascii = found.charCodeAt(2) - (found[1] === '\xbc' ? 0x60 : 0x20);
+    return String.fromCharCode(ascii) + found.slice(3);
+  });
+}
+
+/** What a word may contain that makes it differ from its bytes. */
+const HAS = { CAPITAL: 1, ESCAPE_OR_NOT_ASCII: 2, INVISIBLE_OR_WIDE: 4, PAIRED: 8 } as const;
+
+/** A cursor over the words of a text, including stop words. It starts before the first. */
+export class Words {
+  /** The offsets of the current word's first byte, and of the byte after its last. */
+  from = 0;
+  to = 0;
+  readonly #text: string;
+  readonly #isPlain: boolean;
+  /** The bits of HAS for the current word. */
+  #has = 0;
+
+  /** `isPlain`: the index has the format of level 7. */
+  constructor(text: string, isPlain: boolean) {
+    this.#text = text;
+    this.#isPlain = isPlain || (hasEscapedSeparator(text) && wordEnd(text, 0) === text.length);
   }
+
+  /** Moves to the next word. False: there is none. */
+  next(): boolean {
+    const text = this.#text;
+    let from = this.to;
+    let at = from;
+    let has = 0;
+    while (at < text.length) {
+      const byte = text.charCodeAt(at);
+      if (byte < 0x80 && isWordByte(byte)) {
+        if (byte >= 0x41 && byte <= 0x5a) has |= HAS.CAPITAL;
+        at++;
+        continue;
+      }
+      const isEscape = byte === BACKSLASH && this.#escapes(at + 1);
+      const bytes = isEscape ? 1 + this.#bytesAt(at + 1) : this.#bytesAt(at);
+      const role = isEscape ? ROLE.LETTER : this.#roleAt(at, bytes);
+      if (role === ROLE.LETTER || (role === ROLE.INVISIBLE && at > from)) {
+        const isOdd = role === ROLE.INVISIBLE || (byte === 0xef && !this.#isPlain);
+        has |= HAS.ESCAPE_OR_NOT_ASCII | (isOdd ? HAS.INVISIBLE_OR_WIDE : 0);
+        at += bytes;
+        continue;
+      }
+      if (at > from) break;
+      at += bytes;
+      if (role === ROLE.PAIRED) {
+        has = HAS.PAIRED;
+        break;
+      }
+      from = at;
+    }
+    this.from = from;
+    this.to = at;
+    this.#has = has;
+    return at > from;
+  }
+
+  /** The current word as an index stores it. */
+  get word(): string {
+    const bytes = this.#text.slice(this.from, this.to);
+    if (this.#has === 0 || this.#has === HAS.PAIRED) return bytes;
+    if (this.#has === HAS.CAPITAL) return bytes.toLowerCase();
+    const word = unescaped(bytes);
+    return foldCase((this.#has & HAS.INVISIBLE_OR_WIDE) === 0 ? word : simplified(word));
+  }
+
+  /** Whether the current word is one character of a script without blanks. */
+  get isPaired(): boolean {
+    return this.#has === HAS.PAIRED;
+  }
+
+  /** Rule 4: the current word with the next one. Null: they are no pair. */
+  get pair(): string | null {
+    if (!this.isPaired) return null;
+    let at = this.to;
+    while (this.#roleAt(at, this.#bytesAt(at)) === ROLE.INVISIBLE) at += this.#bytesAt(at);
+    const bytes = this.#bytesAt(at);
+    if (this.#roleAt(at, bytes) !== ROLE.PAIRED) return null;
+    return this.word + this.#text.slice(at, at + bytes);
+  }
+
+  #bytesAt(at: number): number {
+    return this.#isPlain || at === this.#text.length ? 1 : characterBytes(this.#text, at);
+  }
+
+  #roleAt(at: number, bytes: number): number {
+    if (bytes > 1) return roleOf(this.#text, at, bytes);
+    return isWordByte(this.#text.charCodeAt(at)) ? ROLE.LETTER : ROLE.SEPARATOR;
+  }
+
+  /** Whether a backslash keeps the character at `at` in the word. */
+  #escapes(at: number): boolean {
+    if (at === this.#text.length) return false;
+    if (this.#isPlain || this.#text[at] === '_') return true;
+    return this.#roleAt(at, this.#bytesAt(at)) === ROLE.SEPARATOR;
+  }
+}
+
+/** Whether a word is a character of a script without blanks, or a pair. Those are never stop words. */
+export function isPairedWord(word: string): boolean {
+  const bytes = characterBytes(word, 0);
+  return word !== '' && bytes > 1 && roleOf(word, 0, bytes) === ROLE.PAIRED;
 }

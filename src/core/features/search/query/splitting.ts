@@ -1,0 +1,106 @@
+/**
+ * Splits the terms of a query as an index of level 8 splits its documents (text/words.ts).
+ *
+ * 1. A term may have several words, as `XR-200`, `北京市` and many parameters do. Those with nothing or
+ *    one ASCII punctuation mark between them must follow each other, and the others must all occur.
+ * 2. A document may have the whole term as one word, because of backslashes. That matches too.
+ * 3. A term with backslashes is found by its words only if they follow each other, and if at least two
+ *    of them are no stop words. Otherwise the name `a\.b` would find the name `b`.
+ */
+import { refuse } from '../../../budget/refusal.ts';
+import { hasEscapedSeparator, Words } from '../text/words.ts';
+import { ANY_RUN } from './patterns.ts';
+import type { Scanner } from './scanner.ts';
+import type { Clause, Term } from './syntax.ts';
+
+/** A word of a term. The first character of a pair stands for the pair, which fewer documents have. */
+interface Piece {
+  readonly text: string;
+  readonly isPaired: boolean;
+  /** The bytes between it and the word before, or the start of the term. */
+  readonly gap: string;
+  /** The pair before it contains it. It is needed only if another word must follow it. */
+  readonly isCovered: boolean;
+  readonly isAtEnd: boolean;
+}
+
+const ONE_WORD = /^\w*$/;
+const ASCII_SEPARATOR = /[^\w\x80-\xff]/;
+const JOINING_GAP = /^[!-+\--~]?$/;
+const WILDCARD = /[\ufffe\uffff]/;
+const IN_A_ROW = { weight: 1, slop: 0, isInOrder: true, isPhonetic: null } as const;
+
+export const joined = (kind: 'and' | 'or', parts: Clause[]): Clause =>
+  parts.length === 1 ? parts[0]! : { kind, parts };
+
+function piecesOf(scanner: Scanner, text: string, isPlain: boolean): Piece[] {
+  const pieces: Piece[] = [];
+  let [end, isCovered] = [0, false];
+  for (const words = new Words(text, isPlain); words.next(); end = words.to) {
+    scanner.countTerms(1);
+    const { pair, isPaired, from, to } = words;
+    const gap = isCovered ? '' : text.slice(end, from);
+    const piece = { text: pair ?? words.word, isPaired, gap, isAtEnd: to === text.length };
+    pieces.push({ ...piece, isCovered: isCovered && pair === null });
+    isCovered = pair !== null;
+  }
+  return pieces;
+}
+
+const needed = (row: readonly Piece[]): readonly Piece[] =>
+  row.at(-1)?.isCovered === true ? row.slice(0, -1) : row;
+
+/** The words and pairs that a document with this quoted text has at consecutive positions. */
+export const phraseWords = (scanner: Scanner, text: string, isPlain: boolean): string[] =>
+  needed(piecesOf(scanner, text, isPlain)).map((piece) => piece.text);
+
+/** A star or a `%` means nothing beside a script without blanks, because any part of such text is found. */
+function termOf(whole: Term, { text, isPaired, gap, isAtEnd }: Piece, isFirst: boolean): Term {
+  if (isPaired) return { kind: 'exact', text };
+  if (whole.kind !== 'pattern') return { ...whole, text };
+  const start = isFirst && gap === '' && whole.text.startsWith(ANY_RUN) ? ANY_RUN : '';
+  const end = isAtEnd && whole.text.endsWith(ANY_RUN) ? ANY_RUN : '';
+  return { kind: start + end === '' ? 'exact' : 'pattern', text: start + text + end };
+}
+
+/** Rule 1. */
+function clauseOf(term: Term, pieces: readonly Piece[], isOneRow: boolean): Clause {
+  const rows: Piece[][] = [];
+  for (const piece of pieces) {
+    if (rows.length > 0 && (isOneRow || JOINING_GAP.test(piece.gap))) rows.at(-1)!.push(piece);
+    else rows.push([piece]);
+  }
+  const word = (it: Piece): Clause => ({ kind: 'word', term: termOf(term, it, it === pieces[0]) });
+  const clauses = rows.map((row): Clause => {
+    const part = joined('and', needed(row).map(word));
+    return part.kind === 'word' ? part : { kind: 'attributes', part, ...IN_A_ROW };
+  });
+  return joined('and', clauses);
+}
+
+/** `written` is the term's text with its backslashes. It may refuse. */
+export function splitTerm(
+  scanner: Scanner,
+  term: Term,
+  written: string,
+  stopWords: ReadonlySet<string>,
+): Clause {
+  const whole: Clause = { kind: 'word', term };
+  const text = written.replace(/^\uffff|\uffff$/g, '');
+  if (ONE_WORD.test(text)) return whole;
+  const pieces = piecesOf(scanner, text.replace(/[\\\ufffe\uffff]/g, '-'), false);
+  if (WILDCARD.test(text)) {
+    if (!pieces.some((piece) => piece.isPaired)) return whole;
+    refuse(
+      'ERR A pattern cannot have a wildcard inside text without blanks. Search for its parts.',
+    );
+  }
+  const kept = pieces.filter((piece) => piece.isPaired || !stopWords.has(piece.text));
+  const isEscaped = hasEscapedSeparator(text);
+  if (isEscaped && !kept.some(({ gap }, n) => n > 0 && gap !== '')) return whole;
+  const parts = clauseOf(term, pieces, isEscaped);
+  const startsName = term.kind === 'pattern' && !term.text.startsWith(ANY_RUN);
+  const isOneWord = parts.kind === 'word' && parts.term.text.length === term.text.length;
+  const mayBeWhole = kept.length > 0 && !isOneWord && (startsName || ASCII_SEPARATOR.test(text));
+  return mayBeWhole ? joined('or', [whole, parts]) : parts;
+}

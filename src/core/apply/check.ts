@@ -167,8 +167,10 @@ function checkShard(state: StoreState, table: Table, index: number): number {
   }
   assert(count === shard.count, 'internal', 'shard miscounted');
   assert(deadlines === shard.expiry.count + leases.count, 'internal', 'expiry heap miscounted');
+  const kept = new Sum();
+  table.addDigest(kept, index, index + 1);
   assert(
-    digest.low === shard.digest.low && digest.high === shard.digest.high,
+    digest.low === kept.low && digest.high === kept.high,
     'state-hash',
     'shard digest does not match its records',
   );

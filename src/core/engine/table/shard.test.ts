@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest';
 import { newPrng, nextBelow, nextWord } from '../../../base/prng.ts';
-import { Sum } from '../digest.ts';
 import type { ExpiryHeap } from './expiry.ts';
 import { Shard, WORDS_MIN } from './shard.ts';
 
 /** These tests use no deadlines. */
 const shard = (): Shard =>
-  new Shard(new Uint32Array(WORDS_MIN), undefined as unknown as ExpiryHeap, new Sum());
+  new Shard(new Uint32Array(WORDS_MIN), undefined as unknown as ExpiryHeap);
 
 /** Inserts records with these upper hash halves. Returns the number of slots probed. */
 function fill(into: Shard, highs: Iterable<number>): number {

@@ -21,7 +21,6 @@
  * cost of every lookup while it runs.
  */
 import { assert } from '../../../base/assert.ts';
-import type { Sum } from '../digest.ts';
 import type { ExpiryHeap } from './expiry.ts';
 
 const CAPACITY_MIN = 8;
@@ -46,12 +45,10 @@ export class Shard {
   /** Counts the operations that may have moved keys to other slots. */
   shifts = 0;
   readonly expiry: ExpiryHeap;
-  readonly digest: Sum;
 
   /** Takes ownership of `slots`, which holds WORDS_MIN zeros. */
-  constructor(slots: Uint32Array<ArrayBuffer>, expiry: ExpiryHeap, digest: Sum) {
+  constructor(slots: Uint32Array<ArrayBuffer>, expiry: ExpiryHeap) {
     this.expiry = expiry;
-    this.digest = digest;
     this.capacity = CAPACITY_MIN;
     this.slots = slots;
   }

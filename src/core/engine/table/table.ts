@@ -104,6 +104,8 @@ export class Table {
   #wasLease = false;
   readonly #hash: KeyHash;
   #forReader: ReadTable | null = null;
+  /** The low and the high lane of each shard's digest. Every entry adds them up, so they lie together. */
+  readonly #digests = new Int32Array(2 * SHARDS);
   readonly #share: RecordShare;
   readonly #record = newRecordView();
   /** The layout for native key lookup. */
@@ -125,7 +127,7 @@ export class Table {
     const slots = new Uint32Array(SHARDS * WORDS_MIN);
     this.shards = Array.from({ length: SHARDS }, (_, shard) => {
       const own = slots.subarray(shard * WORDS_MIN, (shard + 1) * WORDS_MIN);
-      return new Shard(own, new ExpiryHeap(slab.blocks, order), new Sum());
+      return new Shard(own, new ExpiryHeap(slab.blocks, order));
     });
     this.leases = this.shards.map(() => new ExpiryHeap(slab.blocks, order));
     this.#deadlines = new Deadlines(this.shards.map(({ expiry }) => expiry));
@@ -252,7 +254,7 @@ export class Table {
     const before = this.address;
     let shard = this.shards[shardOf(this.hashHigh)]!;
     if (before !== 0) {
-      this.#untrackRecord(shard, before);
+      this.#untrackRecord(before);
       this.slab.free(before);
       this.pageAddresses?.forget(this.hashHigh);
       shard.slots[2 * this.slot + 1] = address;
@@ -266,24 +268,23 @@ export class Table {
       this.keys++;
     }
     this.address = address;
-    this.#trackRecord(shard, address);
+    this.#trackRecord(address);
   }
 
   /** Call before changing the located record under the same key. */
   beginRewrite(): void {
-    this.#untrackRecord(this.shards[shardOf(this.hashHigh)]!, this.address);
+    this.#untrackRecord(this.address);
   }
 
   /** The same for a record that has a deadline before and after, and stays at its address. */
   beginRenewal(): void {
-    this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(this.address));
+    this.#changeDigest(this.address, -1);
     this.#countRecord(this.address, -1);
     this.#wasLease = this.#share.isLease;
   }
 
   endRenewal(): void {
-    const shard = this.shards[shardOf(this.hashHigh)]!;
-    shard.digest.add(this.elementOf(this.address));
+    this.#changeDigest(this.address, 1);
     this.#countRecord(this.address, 1);
     if (this.#wasLease === this.#share.isLease) {
       this.#deadlinesOf(this.#wasLease).renew(shardOf(this.hashHigh), this.address);
@@ -298,36 +299,45 @@ export class Table {
     const shard = this.shards[shardOf(this.hashHigh)]!;
     shard.slots[2 * this.slot + 1] = address;
     this.address = address;
-    this.#trackRecord(shard, address);
+    this.#trackRecord(address);
   }
 
   /** Takes a page out of the digest while it changes. Ends the last `locate`. */
   leaveDigest(address: number, id: number): void {
     this.hashHigh = PageHash.highOf(id);
-    this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(address));
+    this.#changeDigest(address, -1);
   }
 
   joinDigest(address: number, id: number): void {
     this.hashHigh = PageHash.highOf(id);
-    this.shards[shardOf(this.hashHigh)]!.digest.add(this.elementOf(address));
+    this.#changeDigest(address, 1);
   }
 
   /** The same for a key whose collection changes in its record. Ends the last `locate`. */
   openRecord(key: StoredKey): void {
-    this.#digestOf(key).subtract(this.elementOf(key.address));
+    this.#turnTo(key);
+    this.#changeDigest(key.address, -1);
     this.#discountBytes -= this.#share.discountBytes;
   }
 
   closeRecord(key: StoredKey): void {
-    this.#digestOf(key).add(this.elementOf(key.address));
+    this.#turnTo(key);
+    this.#changeDigest(key.address, 1);
     this.#discountBytes += this.#share.discountBytes;
   }
 
-  #digestOf({ hashHigh, hashLow }: StoredKey): Sum {
+  #turnTo({ hashHigh, hashLow }: StoredKey): void {
     this.hashHigh = hashHigh;
     this.hashLow = hashLow;
     this.address = 0;
-    return this.shards[shardOf(hashHigh)]!.digest;
+  }
+
+  /** Adds a record to the digest of the shard that `hashHigh` selects, or subtracts it. */
+  #changeDigest(address: number, sign: 1 | -1): void {
+    const at = 2 * shardOf(this.hashHigh);
+    const { signedLow, signedHigh } = this.elementOf(address);
+    this.#digests[at]! += Math.imul(sign, signedLow);
+    this.#digests[at + 1]! += Math.imul(sign, signedHigh);
   }
 
   /** Counts so much more towards the quota, while the stored bytes stay as they are. */
@@ -346,7 +356,7 @@ export class Table {
     const { address } = this;
     assert(address !== 0, 'internal', 'removed a key that is absent');
     const shard = this.shards[shardOf(this.hashHigh)]!;
-    this.#untrackRecord(shard, address);
+    this.#untrackRecord(address);
     shard.remove(this.slot);
     this.pageAddresses?.forget(this.hashHigh);
     this.keys--;
@@ -405,6 +415,7 @@ export class Table {
   }
 
   countExpiredIn(shard: number, time: number, most = this.expiringKeys): number {
+    if (this.expiringKeys === 0) return 0;
     const keys = this.shards[shard]!.expiry.countExpired(time, most);
     if (this.expiringLeases === 0) return keys;
     return keys + this.leases[shard]!.countExpired(this.leaseClock.timeAt(time), most - keys);
@@ -424,12 +435,13 @@ export class Table {
     return sum;
   }
 
-  addDigest(sum: Sum): void {
-    let { low, high } = sum;
-    // 65 terms below 2^32 add up exactly.
-    for (const { digest } of this.shards) {
-      low += digest.low;
-      high += digest.high;
+  /** Adds the digests of the shards [from, to). */
+  addDigest(sum: Sum, from = 0, to = SHARDS): void {
+    const digests = this.#digests;
+    let [low, high] = [sum.low | 0, sum.high | 0];
+    for (let shard = from; shard < to; shard++) {
+      low = (low + digests[2 * shard]!) | 0;
+      high = (high + digests[2 * shard + 1]!) | 0;
     }
     sum.low = low >>> 0;
     sum.high = high >>> 0;
@@ -444,14 +456,14 @@ export class Table {
     return (gap || this.#compareRecords(lease.first, first)) < 0 ? lease.first : first;
   }
 
-  #trackRecord(shard: Shard, address: number): void {
-    shard.digest.add(this.elementOf(address));
+  #trackRecord(address: number): void {
+    this.#changeDigest(address, 1);
     this.#countRecord(address, 1);
     if (this.#share.hasDeadline) this.#addDeadline(address);
   }
 
-  #untrackRecord(shard: Shard, address: number): void {
-    shard.digest.subtract(this.elementOf(address));
+  #untrackRecord(address: number): void {
+    this.#changeDigest(address, -1);
     this.#countRecord(address, -1);
     if (this.#share.hasDeadline) this.#removeDeadline(address, this.#share.isLease);
   }

@@ -5,6 +5,7 @@
  */
 
 import type { Failure } from '../base/errors.ts';
+import { expectChanges } from '../base/fields.ts';
 import { type Millis, NEVER, ZERO_TICKET } from '../base/units.ts';
 import { Budget } from '../core/budget/budget.ts';
 import { clearStoreOut, newStoreOut } from '../core/engine/state.ts';
@@ -230,7 +231,7 @@ export class Node implements NodeDriver {
       timersAt: 0,
       timings: new Timings([...roster.links.keys()], stopwatch),
     };
-    this.state = state;
+    this.state = expectChanges(state);
     const { logins } = state.connections;
     logins.users.firstUsers = config.firstUsers;
     logins.load('', 0);

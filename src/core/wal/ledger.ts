@@ -15,7 +15,9 @@
  *    Its log is in doubt until a snapshot mark covers all entries.
  * 7. The ledger has the position of each entry. It has the bytes only of those that recovery keeps.
  */
+
 import { compareBytes } from '../../base/bytes.ts';
+import { expectChanges } from '../../base/fields.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES, entryIndex, entryTerm } from '../entry.ts';
@@ -123,7 +125,7 @@ export function groupOf(ledger: Ledger, group: GroupId): GroupLedger {
     releasedIndex: ZERO_INDEX,
     retainedAfter: ZERO_INDEX,
   };
-  ledger.groups.set(group, made);
+  ledger.groups.set(group, expectChanges(made));
   return made;
 }
 

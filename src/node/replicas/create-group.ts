@@ -1,5 +1,6 @@
 /** Creates a group: its Raft machine from the recovered log, and its store, empty or loaded. */
 
+import { expectChanges } from '../../base/fields.ts';
 import { type GroupId, type LogIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import { initStore, type StoreConfig } from '../../core/apply/init.ts';
 import type { StoreState } from '../../core/engine/state.ts';
@@ -147,6 +148,9 @@ export function addGroup(
     files,
     hashes: hashes.init({ self: node.self!, askMs: config.hashMs }),
   });
+  expectChanges(state, 'baseStamp');
+  for (const part of [state.log, storeState, files, group, group.saving]) expectChanges(part);
+  expectChanges(node.wal!);
   // The existing log counts as written since the last snapshot.
   group.saving.logBytesAtStart = loggedBytes(node) - usedBytes(node.wal!);
   route.replica = group;

@@ -24,3 +24,14 @@ test('growth counts from the lowest reading since the last scavenge', () => {
 test('buffers that stay alive cause one scavenge, and not one in each turn', () => {
   expect(scavengesAt([0, 3, 3, 3.5, 3])).toEqual([1]);
 });
+
+test('readings become rarer while buffers do not grow, and frequent again when they do', () => {
+  let bytes = 0;
+  const scavenger = new BufferScavenger({ bytes: () => bytes, scavenge: () => {} });
+  const waits = [0, 0, 0, 0, 0.5].map((reading) => {
+    bytes = reading * SCAVENGE_BYTES;
+    scavenger.check(0);
+    return scavenger.checkAt;
+  });
+  expect(waits).toEqual([8, 16, 32, 32, 4]);
+});

@@ -11,7 +11,9 @@ import type { Addon } from '../native/addon.ts';
 
 /** V8 counts freed buffers late, so twice this must stay well below its own threshold. */
 export const SCAVENGE_BYTES = 20 * 2 ** 20;
-const CHECK_MS = 4;
+/** A reading takes tens of microseconds, so readings become rarer while buffers hardly grow. */
+const CHECK_MS = { MIN: 4, MAX: 32 } as const;
+const SLOW_GROWTH_BYTES = SCAVENGE_BYTES / 16;
 
 export interface BufferHeap {
   /** The bytes of all buffers, including dead ones. */
@@ -25,6 +27,8 @@ export class BufferScavenger {
   readonly #heap: BufferHeap;
   /** The fewest bytes of buffers since the last scavenge. */
   #lowBytes = Number.POSITIVE_INFINITY;
+  #lastBytes = 0;
+  #waitMs: number = CHECK_MS.MIN;
 
   constructor(heap: BufferHeap) {
     this.#heap = heap;
@@ -32,8 +36,11 @@ export class BufferScavenger {
 
   /** Call it between turns, when few buffers are in use. */
   check(now: number): void {
-    this.checkAt = now + CHECK_MS;
     const bytes = this.#heap.bytes();
+    const isCalm = Math.abs(bytes - this.#lastBytes) < SLOW_GROWTH_BYTES;
+    this.#waitMs = isCalm ? Math.min(2 * this.#waitMs, CHECK_MS.MAX) : CHECK_MS.MIN;
+    this.checkAt = now + this.#waitMs;
+    this.#lastBytes = bytes;
     this.#lowBytes = Math.min(this.#lowBytes, bytes);
     if (bytes - this.#lowBytes < SCAVENGE_BYTES) return;
     this.#heap.scavenge();

@@ -5,7 +5,10 @@
  * 1. A job of Sidekiq or Celery has an id in a field of a fixed name. That field is its mark.
  * 2. The mark of any other job is the sequence of its first tokens. RQ's job is one token, its id.
  */
+import { copyBytes } from '../../../base/copy.ts';
+import { Arena } from '../../arena.ts';
 import { latin1 } from '../../commands/arguments.ts';
+import type { Span } from '../../commands/collection.ts';
 
 /** A long job is known by this many bytes of its start and of its end. */
 const EDGE_BYTES = 512;
@@ -26,26 +29,27 @@ export interface TakenJob {
   isSpent: boolean;
 }
 
-export function takenJob(job: Uint8Array, isAwaited: boolean): TakenJob {
-  const text =
-    job.length <= 2 * EDGE_BYTES
-      ? latin1(job)
-      : latin1(job.subarray(0, EDGE_BYTES)) + latin1(job.subarray(-EDGE_BYTES));
-  return { text, bytes: job.length, isAwaited, isSpent: false };
-}
-
-/** Jobs by their marks. Adding one is cheap, because its mark is computed by the next search. */
+/** Jobs by their marks. Adding one only copies its bytes, because the next search computes its text and mark. */
 export class MarkedJobs {
   count = 0;
-  #unmarked: TakenJob[] = [];
+  /** The texts of the jobs without a mark, one after the other. */
+  readonly #texts = new Arena();
+  /** The length of each of those jobs, doubled, plus 1 if it was awaited. */
+  #unmarked: number[] = [];
   readonly #byId = new Map<string, TakenJob>();
   readonly #byTokens = new Map<string, TakenJob>();
   /** For each first token of a mark: the numbers of tokens of the marks that start with it. */
   readonly #lengths = new Map<string, Set<number>>();
 
-  add(job: TakenJob): void {
+  add({ source, at, bytes }: Span, isAwaited: boolean): void {
+    const [texts, kept] = [this.#texts, Math.min(bytes, 2 * EDGE_BYTES)];
+    const to = texts.reserve(kept);
+    copyBytes(texts.bytes, to, source, at, kept);
+    if (kept < bytes) {
+      copyBytes(texts.bytes, to + EDGE_BYTES, source, at + bytes - EDGE_BYTES, EDGE_BYTES);
+    }
     this.count++;
-    this.#unmarked.push(job);
+    this.#unmarked.push(2 * bytes + Number(isAwaited));
   }
 
   /** The job whose id field occurs in `text` (rule 1). */
@@ -74,12 +78,19 @@ export class MarkedJobs {
 
   #mark(): void {
     if (this.#unmarked.length === 0) return;
-    for (const job of this.#unmarked) {
+    const texts = this.#texts.take();
+    let at = 0;
+    for (const code of this.#unmarked) {
+      const bytes = code >>> 1;
+      const text = latin1(texts.subarray(at, at + Math.min(bytes, 2 * EDGE_BYTES)));
+      const job = { text, bytes, isAwaited: code % 2 === 1, isSpent: false };
+      at += text.length;
       const id = [...job.text.matchAll(ID_FIELDS)].at(-1)?.[1];
       if (id === undefined) this.#markByTokens(job);
       else this.#byId.set(id, job);
     }
     this.#unmarked = [];
+    this.#texts.rewind();
   }
 
   #markByTokens(job: TakenJob): void {

@@ -7,13 +7,15 @@
  * proposes a request (node/proposals/job-records.ts).
  */
 
+import type { Arena } from '../../arena.ts';
+import type { Span } from '../../commands/collection.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, type Command, hasFlag, ONE_KEY } from '../../commands/row.ts';
 import { marginOf } from '../../engine/quota/margin-size.ts';
 import { countedBytes } from '../../engine/quota/margins.ts';
 import type { StoreState } from '../../engine/state.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
-import { MarkedJobs, takenJob } from './marks.ts';
+import { MarkedJobs } from './marks.ts';
 
 /** At least this many jobs are remembered, and at most twice as many. */
 export const JOBS_KEPT = 5000;
@@ -35,14 +37,12 @@ export class TakenJobs {
   note({ call, draft, list }: TxContext, command: Command): void {
     if (draft.recordBytesMax > 0) this.#recordedBytes += Math.max(0, draft.addedBytes);
     if (!draft.hasMargin || list.commands !== 1 || command.group === 'stream') return;
-    const { bytes, start, used } = call.out.arena;
-    const reply = bytes.subarray(start + RESULT_HEAD_BYTES, used);
-    const job = command.name === 'zrem' ? list.args.view(2) : jobIn(reply, command);
+    const job = command.name === 'zrem' ? list.args.span(2) : jobIn(call.out.arena, command);
     if (job === null) return;
     const [newer] = this.generations;
     if (newer === undefined) this.generations = [new MarkedJobs()];
     else if (newer.count === JOBS_KEPT) this.generations = [new MarkedJobs(), newer];
-    this.generations[0]!.add(takenJob(job, hasFlag(command, COMMAND.BLOCKS)));
+    this.generations[0]!.add(job, hasFlag(command, COMMAND.BLOCKS));
   }
 
   /**
@@ -61,19 +61,21 @@ export class TakenJobs {
 }
 
 /** The first element that a pop or a move returns, or the only string that a script returns. */
-function jobIn(reply: Uint8Array, command: Command): Uint8Array | null {
-  const isBulk = reply[0] === DOLLAR;
+function jobIn({ bytes: reply, start, used }: Arena, command: Command): Span | null {
+  const first = start + RESULT_HEAD_BYTES;
+  const isBulk = first < used && reply[first] === DOLLAR;
   const mayTake = command.group === 'list' || hasFlag(command, COMMAND.SCRIPT);
   if (isBulk ? !mayTake : command.popEnd === null) return null;
   // The reply of a pop that can name several keys starts with the key.
   let skipped = isBulk || command.keys === ONE_KEY ? 0 : 1;
-  for (let at = 0; at < reply.length; ) {
-    const next = reply.indexOf(LF, at) + 1;
+  for (let at = first; at < used; ) {
+    let next = at + 1;
+    while (next < used && reply[next - 1] !== LF) next++;
     if (reply[at] === DOLLAR) {
       let length = 0;
       for (at++; reply[at] !== CR; at++) length = 10 * length + reply[at]! - ZERO;
       if (length < 0) return null;
-      if (skipped-- === 0) return reply.subarray(next, next + length);
+      if (skipped-- === 0) return { source: reply, at: next, bytes: length };
       at = next + length + 2;
     } else at = next;
   }

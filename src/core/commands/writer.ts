@@ -114,8 +114,18 @@ export class RespWriter {
 
   /** A bulk string. */
   string(text: string): void {
+    this.#textLine(this.#header(0x24, text.length, text.length + 2), text);
+  }
+
+  /** A simple string. `text` has no line break. */
+  status(text: string): void {
+    const at = this.arena.reserve(text.length + 3);
+    this.arena.bytes[at] = 0x2b;
+    this.#textLine(at + 1, text);
+  }
+
+  #textLine(at: number, text: string): void {
     const { length } = text;
-    const at = this.#header(0x24, length, length + 2);
     const { bytes } = this.arena;
     for (let n = 0; n < length; n++) bytes[at + n] = text.charCodeAt(n);
     bytes[at + length] = CR;

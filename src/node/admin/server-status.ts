@@ -5,7 +5,7 @@ import { cacheOf } from '../../core/features/eviction/eviction.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { countFieldOf } from '../../core/features/gap.ts';
 import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
-import type { ServerStatus } from '../../core/protocol/resp/server.ts';
+import type { DataSizes, ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
@@ -41,11 +41,23 @@ function holdingsAt({ groups, routes }: AdminView): Record<string, number> {
   return Object.fromEntries(counts.filter(([, count]) => hasAll || count > 0));
 }
 
+function sizesAt(node: AdminView): DataSizes {
+  const figures = node.routes.map(figuresOf);
+  const sum = (at: number): number => figures.reduce((all, it) => all + (it.databases[at] ?? 0), 0);
+  return {
+    databases: Array.from({ length: DATABASES }, (_, at) => ({
+      keys: sum(2 * at),
+      expiringKeys: sum(2 * at + 1),
+    })),
+    storeBytes: figures.reduce((all, { bytes }) => all + bytes, 0),
+    peakBytes: peakBytesOf(node),
+    groupBytes: figures.map(({ bytes }) => bytes),
+  };
+}
+
 export function serverStatus(node: AdminView): ServerStatus {
   const { config, connections, groups, routes } = node;
   const { outage } = connections;
-  const figures = routes.map(figuresOf);
-  const sum = (at: number): number => figures.reduce((all, it) => all + (it.databases[at] ?? 0), 0);
   const first = routes[CATALOG_GROUP]?.replica ?? undefined;
   return {
     server: config.server,
@@ -83,13 +95,7 @@ export function serverStatus(node: AdminView): ServerStatus {
       0,
     ),
     droppedElements: groups.reduce((all, { store }) => all + heldPopsOf(store).droppedElements, 0),
-    databases: Array.from({ length: DATABASES }, (_, at) => ({
-      keys: sum(2 * at),
-      expiringKeys: sum(2 * at + 1),
-    })),
-    storeBytes: figures.reduce((all, { bytes }) => all + bytes, 0),
-    peakBytes: peakBytesOf(node),
-    groupBytes: figures.map(({ bytes }) => bytes),
+    sizes: () => sizesAt(node),
     dataGroups: dataGroupCount(routes.length),
     quotaBytes: (first?.store.settings?.quotaBytes ?? 0) * dataGroupCount(routes.length),
   };

@@ -91,6 +91,15 @@ export interface DatabaseStatus {
   readonly expiringKeys: number;
 }
 
+export interface DataSizes {
+  readonly databases: readonly DatabaseStatus[];
+  readonly storeBytes: number;
+  /** The highest `storeBytes` since the node started. */
+  readonly peakBytes: number;
+  /** What each group holds, in the order of their ids. */
+  readonly groupBytes: readonly number[];
+}
+
 /** What the node knows about itself, for INFO, HELLO, TIME and WAIT. */
 export interface ServerStatus {
   /** The product's name and version. */
@@ -142,12 +151,8 @@ export interface ServerStatus {
   readonly heldElements: number;
   readonly returnedElements: number;
   readonly droppedElements: number;
-  readonly databases: readonly DatabaseStatus[];
-  readonly storeBytes: number;
-  /** The highest `storeBytes` since the node started. */
-  readonly peakBytes: number;
-  /** What each group holds, in the order of their ids. */
-  readonly groupBytes: readonly number[];
+  /** It adds up all groups and databases, which most callers do not need. */
+  readonly sizes: () => DataSizes;
   /** The number of groups that share the keys, the quota and `maxmemory`. */
   readonly dataGroups: number;
   readonly quotaBytes: number;
@@ -208,10 +213,7 @@ export const NO_SERVER: Server = {
     heldElements: 0,
     returnedElements: 0,
     droppedElements: 0,
-    databases: [],
-    storeBytes: 0,
-    peakBytes: 0,
-    groupBytes: [],
+    sizes: () => ({ databases: [], storeBytes: 0, peakBytes: 0, groupBytes: [] }),
     dataGroups: 1,
     quotaBytes: 0,
   }),

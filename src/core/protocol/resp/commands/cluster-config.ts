@@ -163,7 +163,7 @@ export class ClusterChange {
   /** A quota may always stay or rise, even if the group is still over it. */
   #checkStored(quota: number): Reply | null {
     const { server } = this.#call;
-    const stored = Math.max(0, ...server.status().groupBytes);
+    const stored = Math.max(0, ...server.status().sizes().groupBytes);
     if (quota >= Math.min(stored, server.directory.stores()?.settings.quotaBytes ?? 0)) return null;
     return setFailure(
       'quota',

@@ -78,59 +78,92 @@ function flagsOf(command: Described): string[] {
 
 function writeStatuses(out: RespWriter, statuses: readonly string[]): void {
   out.set(statuses.length);
-  for (const status of statuses) out.raw(`+${status}\r\n`);
+  for (const status of statuses) out.status(status);
 }
 
 type Spec = Readonly<Record<string, number | string>>;
 
-function writeSearch(out: RespWriter, type: string, spec: Spec): void {
-  out.map(2);
-  for (const text of ['type', type, 'spec']) out.string(text);
-  out.fields(Object.entries(spec));
+const searchOf = (type: string, spec: Spec) => ({ type, fields: Object.entries(spec) });
+type Search = ReturnType<typeof searchOf>;
+
+interface KeySpecification {
+  readonly flags: readonly string[];
+  readonly begin: Search;
+  readonly find: Search;
 }
 
-function writeKeySpecifications(out: RespWriter, command: Described): void {
+function writeSearch(out: RespWriter, name: string, { type, fields }: Search): void {
+  out.string(name);
+  out.map(2);
+  out.string('type');
+  out.string(type);
+  out.string('spec');
+  out.fields(fields);
+}
+
+function keysOf(command: Described): KeySpecification[] {
   const [first, last, keystep, more = 0] = command.keys;
   const [firstFlags, otherFlags] = keyFlagsOf(command, null);
-  const write = (start: number | Keyword, type: string, spec: Spec): void => {
-    out.map(3);
-    out.string('flags');
-    writeStatuses(out, (start === first ? firstFlags : otherFlags).split(' '));
-    out.string('begin_search');
-    if (typeof start === 'number') writeSearch(out, 'index', { index: start });
-    else writeSearch(out, 'keyword', { keyword: start.word, startfrom: start.from });
-    out.string('find_keys');
-    writeSearch(out, type, spec);
+  const keys: KeySpecification[] = [];
+  const add = (start: number | Keyword, type: string, spec: Spec): void => {
+    const flags = (start === first ? firstFlags : otherFlags).split(' ');
+    const begin =
+      typeof start === 'number'
+        ? searchOf('index', { index: start })
+        : searchOf('keyword', { keyword: start.word, startfrom: start.from });
+    keys.push({ flags, begin, find: searchOf(type, spec) });
   };
-  const synonym = typeof more === 'number' ? undefined : more.synonym;
   // The first key of a range gets a specification of its own if its flags differ.
   const isSplit = firstFlags !== otherFlags && last !== first;
-  out.set([first > 0, isSplit, more !== 0, synonym !== undefined].filter(Boolean).length);
-  if (isSplit) write(first, 'range', { lastkey: 0, keystep, limit: 0 });
+  if (isSplit) add(first, 'range', { lastkey: 0, keystep, limit: 0 });
   const from = isSplit ? first + keystep : first;
-  if (first > 0)
-    write(from, 'range', { lastkey: last < 0 ? last : last - from, keystep, limit: 0 });
+  if (first > 0) add(from, 'range', { lastkey: last < 0 ? last : last - from, keystep, limit: 0 });
   if (typeof more !== 'number') {
     const spec = { lastkey: more.isList ? -1 : 0, keystep: 1, limit: more.isList ? 2 : 0 };
-    write(more, 'range', spec);
-    if (synonym !== undefined) write({ ...more, word: synonym }, 'range', spec);
-  } else if (more > 0) write(more, 'keynum', { keynumidx: 0, firstkey: 1, keystep: keystep || 1 });
+    add(more, 'range', spec);
+    if (more.synonym !== undefined) add({ ...more, word: more.synonym }, 'range', spec);
+  } else if (more > 0) add(more, 'keynum', { keynumidx: 0, firstkey: 1, keystep: keystep || 1 });
+  return keys;
+}
+
+/** What follows from an entry's row. Deriving it takes much longer than writing it. */
+interface Facts {
+  readonly command: Described;
+  readonly flags: readonly string[];
+  readonly categories: readonly string[];
+  readonly keys: readonly KeySpecification[];
+}
+
+const FACTS = new WeakMap<Entry<Answer>, Facts>();
+
+function factsOf(entry: Entry<Answer>): Facts {
+  const known = FACTS.get(entry);
+  if (known !== undefined) return known;
+  const command = described(entry);
+  const categories = categoriesOf(command).map((name) => `@${name}`);
+  const facts = { command, flags: flagsOf(command), categories, keys: keysOf(command) };
+  FACTS.set(entry, facts);
+  return facts;
 }
 
 function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
-  const command = described(entry);
+  const { command, flags, categories, keys } = factsOf(entry);
   out.array(10);
   out.string(command.name);
   out.integer(command.arity);
-  writeStatuses(out, flagsOf(command));
+  writeStatuses(out, flags);
   for (let n = 0; n < 3; n++) out.integer(command.keys[0] === 0 ? 0 : (command.keys[n] as number));
-  writeStatuses(
-    out,
-    categoriesOf(command).map((name) => `@${name}`),
-  );
+  writeStatuses(out, categories);
   // Tips are for clients of a Redis Cluster.
   out.set(0);
-  writeKeySpecifications(out, command);
+  out.set(keys.length);
+  for (const key of keys) {
+    out.map(3);
+    out.string('flags');
+    writeStatuses(out, key.flags);
+    writeSearch(out, 'begin_search', key.begin);
+    writeSearch(out, 'find_keys', key.find);
+  }
   out.array(entry.subcommands.length);
   for (const subcommand of entry.subcommands) writeInfo(out, subcommand);
 }

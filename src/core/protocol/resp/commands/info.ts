@@ -11,7 +11,7 @@ import { DATABASES } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
 import { type Answer, inOrder } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
-import type { DatabaseStatus, Server, ServerStatus } from '../server.ts';
+import type { DatabaseStatus, DataSizes, Server, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
 import { MODULE_LINES } from './modules.ts';
 import { replicationFields } from './role.ts';
@@ -56,20 +56,20 @@ export const releaseFields = (levels: MemberLevels): Fields => ({
   apex_releases_differ: releasesDiffer(levels),
 });
 
-/** A section has fields, or whole lines. */
+/** A section has fields, or whole lines. Only the wanted ones are computed. */
 function sectionsOf(
   { server, activity }: Call,
   status: ServerStatus,
-): Readonly<Record<string, Fields | string[]>> {
+  { storeBytes, peakBytes, groupBytes, databases }: DataSizes,
+): Readonly<Record<string, () => Fields | string[]>> {
   const { counts, pause } = activity;
   const { clusterMode, maxmemory, maxmemoryPolicy } = server.directory.named();
   const level = certainLevel(server);
-  const { storeBytes, peakBytes } = status;
   const incomplete = status.incompleteness();
   const isCluster = clusterMode === 'on';
   const { Server, Memory, Persistence, CPU } = processFields(status.process());
   return {
-    Server: {
+    Server: () => ({
       redis_version: redisVersionAt(level || FEATURE_LEVEL_MAX),
       redis_mode: isCluster ? 'cluster' : 'standalone',
       arch_bits: 64,
@@ -85,8 +85,8 @@ function sectionsOf(
       apex_users_revision: status.usersRevision,
       apex_revocations_revision: status.revocationsRevision,
       apex_peers_protected: Number(status.arePeersProtected()),
-    },
-    Clients: {
+    }),
+    Clients: () => ({
       connected_clients: status.connections,
       maxclients: status.connectionsMax,
       blocked_clients: status.blockedClients,
@@ -95,8 +95,8 @@ function sectionsOf(
       paused_reason: pause.mode === null ? 'none' : 'client_pause',
       paused_actions: pause.mode?.toLowerCase() ?? 'none',
       paused_timeout_milliseconds: Math.max(0, Math.ceil(pause.until - status.uptimeMs)),
-    },
-    Memory: {
+    }),
+    Memory: () => ({
       used_memory: storeBytes,
       used_memory_human: mebibytes(storeBytes),
       used_memory_peak: peakBytes,
@@ -107,26 +107,27 @@ function sectionsOf(
       maxmemory_policy: maxmemoryPolicy,
       apex_quota: status.quotaBytes,
       apex_data_groups: status.dataGroups,
-      apex_largest_group: Math.max(0, ...status.groupBytes),
-      ...(status.dataGroups > 1 && { apex_group_bytes: status.groupBytes.join() }),
-    },
-    Persistence: {
+      apex_largest_group: Math.max(0, ...groupBytes),
+      ...(status.dataGroups > 1 && { apex_group_bytes: groupBytes.join() }),
+    }),
+    Persistence: () => ({
       loading: Number(status.isLoading),
       aof_enabled: 1,
       ...Persistence,
       ...(incomplete !== null && { apex_incomplete: incomplete }),
       ...status.holdings(),
-    },
-    Stats: statsOf(status, counts),
-    Replication: replicationFields(server),
-    ...(CPU === undefined ? {} : { CPU }),
-    Modules: MODULE_LINES,
-    Commandstats: commandsOf(counts),
-    Errorstats: Object.fromEntries(
-      [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),
-    ),
-    Cluster: { cluster_enabled: Number(isCluster) },
-    Keyspace: keyspaceOf(status.databases),
+    }),
+    Stats: () => statsOf(status, counts),
+    Replication: () => replicationFields(server),
+    ...(CPU === undefined ? {} : { CPU: () => CPU }),
+    Modules: () => MODULE_LINES,
+    Commandstats: () => commandsOf(counts),
+    Errorstats: () =>
+      Object.fromEntries(
+        [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),
+      ),
+    Cluster: () => ({ cluster_enabled: Number(isCluster) }),
+    Keyspace: () => keyspaceOf(databases),
   };
 }
 
@@ -212,22 +213,22 @@ export const info: Answer = (call) => {
   const count = wanted.has('keyspace') && call.mayAskStore ? countKeys(call) : null;
   const reply: Reply = (out, rows) => {
     activity.clients.updateCounts();
-    let status = server.status();
+    const status = server.status();
+    let sizes = status.sizes();
     if (count !== null) {
-      const databases = status.databases.map((own) => ({ ...own, keys: count(rows) }));
-      status = { ...status, databases };
+      const databases = sizes.databases.map((own) => ({ ...own, keys: count(rows) }));
+      sizes = { ...sizes, databases };
     }
-    const texts: string[] = [];
-    const sections = sectionsOf(call, status);
-    for (const [title, fields] of Object.entries(sections)) {
+    let text = '';
+    for (const [title, read] of Object.entries(sectionsOf(call, status, sizes))) {
       const isDefault = wantsDefault && title !== 'Commandstats';
       if (!wantsAll && !isDefault && !wanted.has(title.toLowerCase())) continue;
-      const lines = Array.isArray(fields)
-        ? fields
-        : Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
-      texts.push(`# ${title}\r\n${lines.join('')}`);
+      const fields = read();
+      text += `${text === '' ? '' : '\r\n'}# ${title}\r\n`;
+      if (Array.isArray(fields)) text += fields.join('');
+      else for (const name in fields) text += `${name}:${fields[name]}\r\n`;
     }
-    out.verbatim(texts.join('\r\n'));
+    out.verbatim(text);
   };
   // Counting keys fills the connection's open work already, and a blocking request that fails breaks a WATCH.
   return count === null ? inOrder(call, reply) : reply;

@@ -49,7 +49,7 @@ const waitForSync: Answer = ({ args, server }) => {
 const memoryStats: Answer =
   ({ server }) =>
   (out) => {
-    const { storeBytes, databases } = server.status();
+    const { storeBytes, databases } = server.status().sizes();
     const keys = databases.reduce((sum, database) => sum + database.keys, 0);
     const fields = Object.entries({
       'total.allocated': storeBytes,

@@ -20,6 +20,9 @@ const I32_TEXT_BYTES_MAX = 11;
 /** It holds nothing between calls. */
 const BITS = new DataView(new ArrayBuffer(8));
 
+/** At most one buffer of an output that has ended. Allocating one costs more than a small DUMP. */
+const spareBuffers: Uint8Array[] = [];
+
 /** It gets the bytes [at, at + count), which are valid only during the call. */
 export type ChunkSink = (source: Uint8Array, at: number, count: number) => void;
 
@@ -27,7 +30,7 @@ export class RdbOutput {
   readonly meter: Meter;
   readonly #sink: ChunkSink;
   readonly #crc = new Crc64();
-  readonly #buffer = new Uint8Array(BUFFER_BYTES);
+  readonly #buffer = spareBuffers.pop() ?? new Uint8Array(BUFFER_BYTES);
   #used = 0;
 
   constructor(meter: Meter, sink: ChunkSink) {
@@ -109,11 +112,12 @@ export class RdbOutput {
     if (this.meter.isDue) yield;
   }
 
-  /** Ends the output with the checksum of all that it has had. */
+  /** Ends the output with the checksum of all that it has had. Nothing may be written afterwards. */
   end(): void {
     this.#flush();
     const { bytes } = this.#crc;
     this.#sink(bytes, 0, bytes.length);
+    spareBuffers[0] = this.#buffer;
   }
 
   #putInteger(text: Uint8Array): boolean {

@@ -134,6 +134,8 @@ const SPECIAL: readonly Special[] = [
   ['range', 'key: FROM key LIMIT 10'],
   ['ft.search', 'search-index query'],
   ['ft.aggregate', 'search-index query GROUPBY 1 @kind REDUCE COUNT 0'],
+  ['ft.profile', 'search-index SEARCH QUERY query'],
+  ['ft.syndump', 'search-index'],
   ['ft.info', 'search-index'],
   ['ft.tagvals', 'search-index attribute'],
   ['publish spublish', 'channel text', { data: 'string' }],

@@ -158,10 +158,20 @@ test.each([
   ]);
 });
 
+test('the synonyms of FT.SYNDUMP become one declaration for each group', async () => {
+  const dump = ['car', ['h', 'g'], 'auto', ['g'], 'wagon', ['h']];
+  const { declarations, gaps } = await indexesOfRedis(
+    serverWith({ ...LASTING, 'FT.SYNDUMP': dump }),
+  );
+  expect([declarations.slice(1).map((it) => it.join(' ')), gaps]).toEqual([
+    ['FT.SYNUPDATE i g auto car', 'FT.SYNUPDATE i h car wagon'],
+    [],
+  ]);
+});
+
 const REFUSED = { error: 'NOPERM this user has no permissions' };
 
 test.each<[Parameters<typeof serverWith>[0], RegExp]>([
-  [{ 'FT.SYNDUMP': ['car', ['g']] }, /^the search index i has synonyms/],
   [{ 'FT.SYNDUMP': REFUSED }, /may have synonyms/],
   [{ 'FT.INFO': REFUSED }, /refused FT.INFO i.* needs ~\* \+ft._list/],
   [{ ...LASTING, 'FT.INFO': redisInfo('cursor_stats') }, /^the search index i is TEMPORARY/],

@@ -5,7 +5,11 @@ import {
   awaitBuilds,
   bytesOfWords,
   type Declaration,
+  identityOf,
+  indexOf,
   isAlias,
+  isIndex,
+  isSynonyms,
   kindOf,
   listDeclarations,
   stalledText,
@@ -30,7 +34,8 @@ export const sendingTo =
 /** Returns why no cluster accepts the declaration, or null. */
 export function whyInvalid(declaration: Declaration): string | null {
   if (isAlias(declaration)) return declaration.length === 3 ? null : 'an alias takes two names';
-  if (declaration[0] !== 'FT.CREATE') return 'it is neither FT.CREATE nor FT.ALIASADD';
+  if (isSynonyms(declaration)) return declaration.length > 3 ? null : 'the group has no synonym';
+  if (!isIndex(declaration)) return 'it is not FT.CREATE, FT.ALIASADD or FT.SYNUPDATE';
   const definition = readDefinition(0, declaration.slice(1));
   return typeof definition === 'string' ? escapeControls(definition.replace(/^ERR /, '')) : null;
 }
@@ -50,7 +55,7 @@ function meaningOf(declaration: Declaration): string {
 }
 
 /**
- * Declares indexes and aliases in a cluster that takes other writes too. It replaces none, so it can be
+ * Declares indexes, aliases and synonyms in a cluster that takes other writes too. It replaces none, so it can be
  * repeated. Each that the cluster lacks afterwards is a gap. `database` is the one that has got their
  * keys. Without `send`, it only checks them.
  */
@@ -62,17 +67,17 @@ export async function declareAll(
 ): Promise<void> {
   const failed: Declaration[] = [];
   for (const declaration of declarations) {
-    const lacksIndex = isAlias(declaration) && failed.some(([, name]) => name === declaration[2]);
+    const lacksIndex = failed.some((it) => isIndex(it) && it[1] === indexOf(declaration));
     const obstacle = database === 0 ? whyInvalid(declaration) : 'indexes cover only database 0';
     const reason = lacksIndex
       ? 'its index is left out'
       : (obstacle ?? (send && (await declare(send, declaration))));
     if (reason === null) continue;
     failed.push(declaration);
-    const name = printable(latin1Bytes(declaration[1]!));
+    const name = printable(latin1Bytes(identityOf(declaration)));
     listGap(progress, SEARCH_DECLARATIONS, name, kindOf(declaration), reason);
   }
-  const names = declarations.flatMap((it) => (isAlias(it) || failed.includes(it) ? [] : it[1]!));
+  const names = declarations.flatMap((it) => (!isIndex(it) || failed.includes(it) ? [] : it[1]!));
   if (send === null || names.length === 0) return;
   progress.say(`declared ${countText(names.length, 'search index', 'search indexes')}`);
   reportStalled(await converse(awaitBuilds(names, askingBy(send), waitingOn(progress))), progress);
@@ -88,6 +93,7 @@ export function reportStalled(names: readonly string[], progress: Progress): voi
 async function declare(send: Send, declaration: Declaration): Promise<string | null> {
   const reply = await send(bytesOfWords(declaration));
   if (reply.kind !== '-') return null;
+  if (isSynonyms(declaration)) return escapeControls(textOf(reply)!);
   const held = (await declarationsAt(send))?.find(([, name]) => name === declaration[1]);
   if (held === undefined) return escapeControls(textOf(reply)!);
   if (meaningOf(held) === meaningOf(declaration)) return null;

@@ -33,6 +33,10 @@ const LATER_OPTIONS: readonly (readonly [option: string, command: string])[] = [
   ['GET', 'SORT zset GET'],
   ['GET', 'SORT_RO zset GET'],
 ];
+/** The options that a release knew only to refuse them. The tests of their commands hold those errors. */
+const REFUSED_BY_NAME: Readonly<Record<string, readonly string[]>> = {
+  'ft.search': ['HIGHLIGHT', 'SUMMARIZE'],
+};
 /** Each of these commands gets a new store, and every few large regions cost a garbage collection. */
 const SMALL_REGION_BYTES = 64 * 1024;
 const FILLING = ['HSET hash f v', 'ZADD zset 1 m'];
@@ -56,7 +60,8 @@ describe.each(RELEASED_LEVELS)('feature level %i', (level) => {
         .value;
     };
     for (const [name, { options }] of Object.entries(rows)) {
-      for (const option of options.filter((it) => !recording.rows[name]!.options.includes(it))) {
+      const released = [...recording.rows[name]!.options, ...(REFUSED_BY_NAME[name] ?? [])];
+      for (const option of options.filter((it) => !released.includes(it))) {
         const start = `${name.replace('|', ' ').toUpperCase()} `;
         const use = LATER_OPTIONS.find((it) => it[0] === option && it[1].startsWith(start))?.[1];
         expect(use, `LATER_OPTIONS lacks ${option} of ${name}`).toBeDefined();

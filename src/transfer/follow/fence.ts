@@ -13,7 +13,7 @@ import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { MovedApi } from '../../core/features/follow/phases.ts';
 import { type FollowReport, readFollowReport } from '../../core/features/follow/standby.ts';
-import { awaitBuilds, type Declaration, isAlias } from '../../core/features/search/declarations.ts';
+import { awaitBuilds, type Declaration, isIndex } from '../../core/features/search/declarations.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import { type ComparisonState, comparisonIn } from '../../core/switch-over/marks.ts';
@@ -278,7 +278,7 @@ export class Fence {
 
   /** Waits until the search indexes are built. Returns the names of those that wait for quota. */
   async awaitIndexes(progress: Progress): Promise<string[]> {
-    const names = (await this.searchIndexes()).flatMap((it) => (isAlias(it) ? [] : it[1]!));
+    const names = (await this.searchIndexes()).flatMap((it) => (isIndex(it) ? it[1]! : []));
     return await converse(awaitBuilds(names, this.ask, waitingOn(progress)));
   }
 

@@ -18,7 +18,8 @@ import { TransferFailure } from '../failure.ts';
 import { whyInvalid } from '../search-indexes.ts';
 
 /** Redis replicates these commands under internal names. Most builds start them with `_FT.`. */
-const INTERNAL = /^_?(FT\.)_?(CREATE|ALTER|DROPINDEX|DROP|ALIASADD|ALIASUPDATE|ALIASDEL)(IFN?X)?$/;
+const INTERNAL =
+  /^_?(FT\.)_?(CREATE|ALTER|DROPINDEX|DROP|ALIASADD|ALIASUPDATE|ALIASDEL|SYNUPDATE)(IFN?X)?$/;
 const NAME_BYTES_MAX = 32;
 
 export const textsOf = (args: Arguments): string[] =>

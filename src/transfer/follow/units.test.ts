@@ -89,7 +89,7 @@ test.each([
   expect(() => unitsOf(stream)).toThrow(message);
 });
 
-test.each(['BF.ADD f x', 'cf.add f x', 'TS.ADD t 1 1', 'VREM v e', 'FT.SYNUPDATE i g a'])(
+test.each(['BF.ADD f x', 'cf.add f x', 'TS.ADD t 1 1', 'VREM v e', 'FT.SUGADD k a 1'])(
   '%s is a fault, unless the reader skips the data of modules',
   (line) => {
     const stream = streamOf(line, 'MULTI', line, 'INCR n', 'EXEC');

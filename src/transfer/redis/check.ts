@@ -9,7 +9,7 @@ import type { SourcePart } from '../../core/features/gap.ts';
 import {
   declarationText,
   fitsRing,
-  isAlias,
+  isIndex,
   SPANS_GROUPS,
 } from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
@@ -186,7 +186,7 @@ export class RedisCheck {
       if (fault === null)
         this.#add('moves', `${declarationText(it, printable)}, but not in an RDB file`);
       else this.#add('stays', `${declarationText(it, printable)}: ${fault}`, SEARCH_DECLARATIONS);
-      if (fault !== null || isAlias(it) || this.#indexBytes.has(it[1]!)) continue;
+      if (fault !== null || !isIndex(it) || this.#indexBytes.has(it[1]!)) continue;
       const bytes = await indexBytesOf(sendingTo(source), it);
       this.#indexBytes.set(it[1]!, bytes);
       this.#groupBytes[groupFor(this.#ring, it)]! += bytes;

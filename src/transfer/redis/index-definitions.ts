@@ -110,9 +110,9 @@ export async function indexesOfRedis(send: Send): Promise<RedisIndexes> {
       );
     else if (aliases.kind === '-' && !isValkey && !found.gaps.includes(NO_ALIASES))
       found.gaps.push(NO_ALIASES);
-    if (synonyms.items.length > 0)
-      found.gaps.push(`${subject} has synonyms, which a cluster cannot hold`);
-    else if (synonyms.kind === '-' && codeOf(synonyms) !== 'UNKNOWN_COMMAND')
+    for (const group of groupsIn(synonyms))
+      found.declarations.push(['FT.SYNUPDATE', name, ...group]);
+    if (synonyms.kind === '-' && codeOf(synonyms) !== 'UNKNOWN_COMMAND')
       found.gaps.push(
         `${subject} may have synonyms. Redis refused FT.SYNDUMP: ${errorIn(synonyms)}`,
       );
@@ -167,6 +167,15 @@ function entriesIn(reply: RespReply | undefined): Map<string, RespReply> {
   for (let at = 0; at + 1 < items.length; at += 2)
     entries.set(textOf(items[at]!) ?? '', items[at + 1]!);
   return entries;
+}
+
+/** Returns the name and the terms of each group in a reply to FT.SYNDUMP. */
+function groupsIn(dump: RespReply): string[][] {
+  const groups = new Map<string, string[]>();
+  for (const [term, ids] of entriesIn(dump)) {
+    for (const id of textsIn(ids)) (groups.get(id) ?? groups.set(id, []).get(id)!).push(term);
+  }
+  return [...groups.keys()].sort().map((id) => [id, ...groups.get(id)!.sort()]);
 }
 
 const counted = (words: readonly string[]): string[] => [`${words.length}`, ...words];

@@ -26,6 +26,7 @@ const OPTION_WORDS: Readonly<Record<string, Readonly<Record<string, string>>>> =
   'FT.ALIASADD': { alias: 'other' },
   'FT.ALIASUPDATE': { alias: 'other' },
   'FT.TAGVALS': { attribute: 'tag' },
+  'FT.HYBRID': { attribute: '@vector', vector: VECTOR },
   FILTER: { field: 'number', min: '-inf', max: '+inf', expression: '@number>=0' },
   GEOFILTER: { field: 'place' },
   APPLY: { expression: 'upper(@tag)' },
@@ -40,5 +41,7 @@ const OPTION_WORDS: Readonly<Record<string, Readonly<Record<string, string>>>> =
 export function onIndex(form: Form): Form {
   const options = form.filter(({ kind }) => kind === 'fixed');
   const words = Object.assign({}, ...options.map(({ word }) => OPTION_WORDS[word]));
+  // The query of FT.HYBRID cannot have KNN.
+  if (form[0]!.word === 'FT.HYBRID') delete words.query;
   return form.map((slot) => ({ ...slot, word: words[slot.name] ?? slot.word }));
 }

@@ -30,7 +30,7 @@ const CORRECTIONS: readonly (readonly [RegExp, string])[] = [
   [/^FT.AGGREGATE .*PARAMS count/, '$&=2'],
   [/^FT.AGGREGATE .* scorer/, '$&=TFIDF'],
   [/^(FT.SEARCH .* count (field|name)).*/, '$1'],
-  [/^(FT.SEARCH .* PARAMS) .*/, '$1 2 name value'],
+  [/^(FT.(?:SEARCH|HYBRID) .* PARAMS) .*/, '$1 2 name value'],
   [/^FT.SEARCH .* scorer$/, '$&=TFIDF'],
   [/^FT.SEARCH .* unit$/, '$&=km'],
   [/^XCFGSET key$/, '$& IDMP-MAXSIZE 1'],

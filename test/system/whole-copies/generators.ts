@@ -138,6 +138,7 @@ async function fillSearch(pen: Pen): Promise<void> {
   ]);
   await pen.transact([4, 5, 6, 7].map(long));
   await pen.send(`FT.ALIASUPDATE ${ALIASES[0]} {a}hashes`);
+  await pen.send('FT.SYNUPDATE {a}hashes colors Green blue');
   for (let n = stream.pick([0, 1, 3]); n > 0; n--)
     await pen.send(
       `FT.CREATE {a}later${n} PREFIX 1 {a}long: SCORE 0.5 LANGUAGE german LANGUAGE_FIELD lang STOPWORDS 1 w9 SCHEMA text TEXT WEIGHT 2 NOSTEM`,
@@ -155,6 +156,7 @@ function changeSearch(pen: Pen): Promise<unknown> {
     ...CREATIONS,
     `FT.ALIASUPDATE ${ALIASES[1]} {a}${stream.pick(['hashes', 'json'])}`,
     `FT.ALIASDEL ${ALIASES[1]}`,
+    `FT.SYNUPDATE {a}${stream.pick(['hashes', 'json'])} g${stream.below(2)} red w${stream.below(4)}`,
     `FT.ALTER {a}hashes SCHEMA ADD more${stream.below(3)} TAG SEPARATOR ; SORTABLE`,
     `FT.DROPINDEX {a}json${stream.pick(['', ' DD'])}`,
     'FT.DROPINDEX {a}later1',

@@ -16,29 +16,51 @@ import {
 import { readDefinition } from './definitions/schema.ts';
 
 /**
- * The words of an FT.CREATE or an FT.ALIASADD, with one character for each byte. In a list of
- * declarations, each alias follows its index.
+ * The words of an FT.CREATE, an FT.ALIASADD or an FT.SYNUPDATE, with one character for each byte. In a
+ * list of declarations, an alias or a group of synonyms follows its index.
  */
 export type Declaration = readonly string[];
 
 export const isAlias = ([command]: Declaration): boolean => command === 'FT.ALIASADD';
 
+export const isIndex = ([command]: Declaration): boolean => command === 'FT.CREATE';
+export const isSynonyms = ([command]: Declaration): boolean => command === 'FT.SYNUPDATE';
+
+/** Returns the name of the index that it declares or belongs to. */
+export const indexOf = (it: Declaration): string => it[isAlias(it) ? 2 : 1]!;
+
+/** No two declarations of one cluster have the same identity. */
+export const identityOf = (it: Declaration): string =>
+  isSynonyms(it) ? `${it[1]} (synonyms ${it[2]})` : it[1]!;
+
+/** Whether `it` adds no term to `held`, which is the same group of synonyms. */
+export function addsNoTerm(it: Declaration, held: Declaration = []): boolean {
+  const terms = new Set(held.slice(3));
+  return it.slice(3).every((term) => terms.has(term));
+}
+
 export const bytesOfWords = (words: readonly string[]): Uint8Array[] => words.map(latin1Bytes);
 
 export const kindOf = (declaration: Declaration): string =>
-  isAlias(declaration) ? 'alias of a search index' : 'search index';
+  isIndex(declaration)
+    ? 'search index'
+    : `${isAlias(declaration) ? 'alias' : 'synonyms'} of a search index`;
 
 /** Returns a phrase such as `the search index books`. */
-export const declarationText = (declaration: Declaration, printable: Voice['printable']): string =>
-  `the ${isAlias(declaration) ? 'alias' : 'search index'} ${printable(latin1Bytes(declaration[1]!))}`;
+export function declarationText(it: Declaration, printable: Voice['printable']): string {
+  const text = `the ${isAlias(it) ? 'alias' : 'search index'} ${printable(latin1Bytes(it[1]!))}`;
+  return isSynonyms(it)
+    ? `the group of synonyms ${printable(latin1Bytes(it[2]!))} of ${text}`
+    : text;
+}
 
 /** The message with which a tool that follows a source stops, because its copy would not be complete. */
 export const cannotHoldText = (it: Declaration, reason: string, printable: Voice['printable']) =>
   `the cluster cannot hold ${declarationText(it, printable)} of the source: ${reason}. To go on without it, remove it from the source.`;
 
-/** The prefixes of a valid declaration. An alias has none. */
+/** The prefixes of a valid declaration. Only an index has any. */
 export function prefixesOf(declaration: Declaration): readonly string[] {
-  const definition = isAlias(declaration) ? '' : readDefinition(0, declaration.slice(1));
+  const definition = !isIndex(declaration) ? '' : readDefinition(0, declaration.slice(1));
   return typeof definition === 'string' ? [] : definition.prefixes;
 }
 
@@ -69,12 +91,17 @@ export function commandsBetween(
   before: readonly Declaration[],
   after: readonly Declaration[],
 ): Declaration[] {
-  const lacking = (all: readonly Declaration[], others: readonly Declaration[]) =>
-    all.filter((it) => !others.some((other) => isSame(it, other)));
+  const lacking = (all: readonly Declaration[], others: readonly Declaration[]) => {
+    const texts = new Set(others.map((it) => JSON.stringify(it)));
+    return all.filter((it) => !texts.has(JSON.stringify(it)));
+  };
   const gone = lacking(before, after);
-  const dropped = gone.filter((it) => !isAlias(it)).map(([, name]) => name!);
-  // Dropping an index deletes its aliases too.
-  const kept = before.filter((it) => !(isAlias(it) && dropped.includes(it[2]!)));
+  const groups = new Map(after.filter(isSynonyms).map((it) => [identityOf(it), it]));
+  // Only dropping an index removes a synonym. That deletes its aliases and its other synonyms too.
+  const needsDrop = (it: Declaration): boolean =>
+    isSynonyms(it) ? !addsNoTerm(it, groups.get(identityOf(it))) : isIndex(it);
+  const dropped = [...new Set(gone.filter(needsDrop).map(indexOf))];
+  const kept = before.filter((it) => !dropped.includes(indexOf(it)));
   return [
     ...gone.filter(isAlias).map(([, name]) => ['FT.ALIASDEL', name!]),
     ...dropped.map((name) => ['FT.DROPINDEX', name]),

@@ -1,4 +1,4 @@
-/** How the tools carry search indexes and their aliases: as the commands of declarations.ts. */
+/** How the tools carry search indexes with their aliases and synonyms: as the commands of declarations.ts. */
 
 import { EXIT } from '../../../base/exit.ts';
 import { SINCE } from '../../capabilities.ts';
@@ -20,7 +20,9 @@ import {
   declarationText,
   fitsRing,
   groupOfIndex,
-  isAlias,
+  identityOf,
+  indexOf,
+  isIndex,
   isRemoval,
   kindOf,
   listDeclarations,
@@ -44,10 +46,11 @@ const declarationsOf = (state: StoreState): Declaration[] => commandsOfCatalog(c
 export const builtIndexesOf = (state: StoreState): string[] =>
   catalogOf(state).indexes.flatMap((it) => (searchOf(state).unbuilt.has(it) ? [] : it.name));
 
-/** Returns the group's declarations that a cluster with this ring can hold. An alias needs its index. */
+/** Returns the group's declarations that a cluster with this ring can hold. Aliases and synonyms need their index. */
 function fittingIn(state: StoreState, ring: KeyRing): Declaration[] {
   const fitting = declarationsOf(state).filter((it) => fitsRing(ring, it));
-  return fitting.filter((it) => !isAlias(it) || fitting.some(([, name]) => name === it[2]));
+  const names = new Set(fitting.filter(isIndex).map(indexOf));
+  return fitting.filter((it) => names.has(indexOf(it)));
 }
 
 function spanningIn(state: StoreState, ring: KeyRing): Declaration[] {
@@ -59,7 +62,7 @@ function spanningIn(state: StoreState, ring: KeyRing): Declaration[] {
 function reserve(bytes: number[], state: StoreState, ring: KeyRing): void {
   const share = Math.ceil(searchOf(state).bytes / catalogOf(state).indexes.length);
   for (const declaration of fittingIn(state, ring)) {
-    if (!isAlias(declaration)) bytes[groupOfIndex(ring, declaration[1]!)!]! += share;
+    if (isIndex(declaration)) bytes[groupOfIndex(ring, declaration[1]!)!]! += share;
   }
 }
 
@@ -120,7 +123,7 @@ function restorer(target: RestoreTarget): Restorer {
       for (const it of spanningIn(state, ring)) leaveOut(it, SPANS_GROUPS);
       for (const { text } of shrunkIn(state, ring, target)) miss(text!);
       built.push(...builtIndexesOf(state));
-      counts.searchIndexes += fitting.filter((it) => !isAlias(it)).length;
+      counts.searchIndexes += fitting.filter((it) => isIndex(it)).length;
       declarations.push(...fitting);
       return null;
     },
@@ -128,10 +131,10 @@ function restorer(target: RestoreTarget): Restorer {
       const names: string[] = [];
       for (const it of declarations) {
         const refusal = yield* target.offer(groupOfIndex(ring, it[1]!)!, 0, bytesOfWords(it));
-        if (refusal === null && !isAlias(it)) names.push(it[1]!);
+        if (refusal === null && isIndex(it)) names.push(it[1]!);
         if (refusal === null) continue;
         refuse(refusalOf([it], refusal));
-        if (!isAlias(it)) counts.searchIndexes--;
+        if (isIndex(it)) counts.searchIndexes--;
         leaveOut(it, refusal);
       }
       const ask = (words: Question) =>
@@ -233,7 +236,7 @@ export const SEARCH_DECLARATIONS: Holding = {
     listMissing(group, file) {
       const record = recordIn(group, SEARCH_RECORD);
       for (const it of record === null ? [] : commandsOfCatalog(readSearchCatalog(record))) {
-        const name = file.printable(latin1Bytes(it[1]!));
+        const name = file.printable(latin1Bytes(identityOf(it)));
         file.list(name, kindOf(it), 'left out; an export as JSON lines has it');
       }
     },
@@ -247,10 +250,10 @@ export const SEARCH_DECLARATIONS: Holding = {
   },
   comparison: {
     form: 'listed',
-    // Aliases are items too. A cluster that lacks the command has none.
+    // Aliases and groups of synonyms are items too. A cluster that lacks the command has none.
     *list({ ask }) {
       const all = yield* listDeclarations(ask);
-      return all && new Map(all.map((it) => [it[1]!, JSON.stringify(it)]));
+      return all && new Map(all.map((it) => [identityOf(it), JSON.stringify(it)]));
     },
   },
   lostWrites: {

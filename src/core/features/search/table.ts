@@ -11,11 +11,11 @@ import {
   SLOW,
   SPANS_KEYS,
 } from '../../commands/row.ts';
-import { AGGREGATE_COMMANDS } from './aggregate/table.ts';
 import { alter, create, deleteAlias, dropIndex, setAlias } from './definitions/changes.ts';
 import { info, listDefinitions, listIndexes, tagValues } from './definitions/reports.ts';
 import { BY_INDEX, READS_INDEX } from './definitions/rows.ts';
-import { QUERY_COMMANDS } from './query/search.ts';
+import { dumpSynonyms, updateSynonyms } from './definitions/synonyms.ts';
+import { QUERY_COMMANDS } from './queries.ts';
 
 const DEFINES = COMMAND.USES_RIGHTS | SLOW;
 const OF_ALL_GROUPS = { split: 'to-all', merge: 'join' } as const;
@@ -41,11 +41,19 @@ const DEFINITION_COMMANDS = commands('search', SINCE.search, [
   ['FT._LIST', 1, READS | SPANS_KEYS, NO_KEY, listIndexes,
     'Returns the names of the search indexes', { ...OF_ALL_GROUPS, scope: 'index' }],
   ['FT._DEFINITIONS', 1, READS | SPANS_KEYS, NO_KEY, listDefinitions,
-    'Returns the commands that would create all search indexes and aliases again', OF_ALL_GROUPS],
+    'Returns the commands that would create all search indexes, aliases and synonyms again', OF_ALL_GROUPS],
 ]);
+
+// biome-ignore format: a table
+const SYNONYM_COMMANDS = commands('search', SINCE.fullerSearch, [
+  ['FT.SYNUPDATE index group [SKIPINITIALSCAN] term [term ...]', -4, GROWS | DEFINES, NO_KEY, updateSynonyms,
+    'Adds terms to a group of synonyms of a search index'],
+  ['FT.SYNDUMP index', 2, READS_INDEX, NO_KEY, dumpSynonyms,
+    'Returns the synonyms of a search index, each with its groups'],
+], BY_INDEX);
 
 export const SEARCH_COMMANDS: readonly Command[] = [
   ...DEFINITION_COMMANDS,
+  ...SYNONYM_COMMANDS,
   ...QUERY_COMMANDS,
-  ...AGGREGATE_COMMANDS,
 ];

@@ -8,12 +8,16 @@ import type { SourcePart } from '../gap.ts';
 import type { KeyName, ServingTarget } from '../holding.ts';
 import type { Talk } from '../talk.ts';
 import {
+  addsNoTerm,
   awaitBuilds,
   bytesOfWords,
   type Declaration,
   declarationText,
-  isAlias,
+  identityOf,
+  indexOf,
+  isIndex,
   isSame,
+  isSynonyms,
   listDeclarations,
 } from './declarations.ts';
 import { commandsOfCatalog, type SearchCatalog } from './definitions/catalog.ts';
@@ -43,10 +47,17 @@ export function* declareAgain(
   const { printable, shellWord, takesAll } = target;
   const wanted = catalog.indexes.filter((it) => takesAll || coversSome(it, keys()));
   const held = takesAll && wanted.length > 0 ? yield* listDeclarations(target.ask) : null;
+  const owned = new Map(held?.map((it) => [identityOf(it), it]));
+  const foreign = new Set<string>();
   for (const it of commandsOfCatalog(catalog)) {
-    if (!wanted.some(({ name }) => name === it[isAlias(it) ? 2 : 1])) continue;
-    const own = held?.find(([, name]) => name === it[1]);
-    const differs = own !== undefined && !isSame(own, it);
+    if (!wanted.some(({ name }) => name === indexOf(it))) continue;
+    const own = owned.get(identityOf(it));
+    // The synonyms of an index stay as they are if only some of its keys are restored.
+    if (isSynonyms(it) && (!takesAll || addsNoTerm(it, own))) continue;
+    const differs = isSynonyms(it)
+      ? foreign.has(indexOf(it))
+      : own !== undefined && !isSame(own, it);
+    if (differs && isIndex(it)) foreign.add(indexOf(it));
     const cause = differs
       ? 'it has another one of this name'
       : yield* whyMissing(it, built, target);
@@ -65,7 +76,8 @@ function* whyMissing(
 ): Talk<string | null> {
   const found = yield* target.ask(bytesOfWords(['FT.INFO', it[1]!]));
   // An earlier undo may have declared it, and have ended before it was built.
-  if (found.kind !== '-') return target.takesAll ? yield* whyUnbuilt(it, built, target) : null;
+  if (found.kind !== '-' && !isSynonyms(it))
+    return target.takesAll ? yield* whyUnbuilt(it, built, target) : null;
   if (!target.takesAll) return `FT.INFO says ${target.printable(found.value!)}`;
   const name = declarationText(it, target.printable);
   if (target.isDryRun) {
@@ -84,6 +96,7 @@ function* whyUnbuilt(
   built: readonly string[],
   { ask, wait }: ServingTarget,
 ): Talk<string | null> {
-  const stalled = built.includes(it[1]!) ? yield* awaitBuilds([it[1]!], ask, wait) : [];
+  const stalled =
+    isIndex(it) && built.includes(it[1]!) ? yield* awaitBuilds([it[1]!], ask, wait) : [];
   return stalled.length > 0 ? 'it is built only in part, because the quota is full' : null;
 }

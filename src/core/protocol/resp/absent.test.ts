@@ -12,7 +12,7 @@ function errorOf(name: string): string {
 }
 
 test.each(
-  `FT.PROFILE FT.EXPLAIN ft.explaincli FT.HYBRID FT.SUGADD FT.SYNUPDATE FT.SPELLCHECK FT.DICTADD FT.CONFIG
+  `FT.EXPLAIN ft.explaincli FT.SUGADD FT.SYNADD FT.SPELLCHECK FT.DICTADD FT.CONFIG
   FT.DROP CF.ADD CMS.INCRBY TOPK.LIST TDIGEST.ADD TS.ADD VADD vsim`.split(/\s+/),
 )('%s is refused by its feature, in the words that clients look for', (name) => {
   expect(errorOf(name)).toContain(`-ERR unknown command '${name}'. APEX-KV leaves out `);

@@ -31,13 +31,11 @@ const COPYING = /^(bgrewriteaof|bgsave|lastsave|psync|save|sync)$/i;
 /** The features of Redis 8 that are left out: their commands, their name, and what to use instead. */
 // biome-ignore format: a table
 const LEFT_OUT: readonly (readonly [commands: RegExp, feature: string, instead: string | null])[] = [
-  [/^ft\.hybrid$/i, 'FT.HYBRID', 'FT.AGGREGATE with a text query and KNN'],
-  [/^ft\.(explain|explaincli|profile)$/i, 'the plans and profiles of queries', null],
+  [/^ft\.(explain|explaincli)$/i, 'the plans of queries', 'FT.PROFILE'],
   [/^ft\.sug(add|del|get|len)$/i, 'suggestions', 'FT.SEARCH with a prefix, as in sho*'],
-  [/^ft\.syn(add|dump|update)$/i, 'synonyms', 'a union in the query, as in (car | auto)'],
   [/^ft\.(spellcheck|dict(add|del|dump))$/i, 'spelling and dictionaries', 'a fuzzy word, as in %shoos%'],
   [/^_?ft\.(config|debug)$/i, 'the settings and internals of search', 'the options of each query, such as DIALECT'],
-  [/^ft\.(add|safeadd|del|get|mget|drop)$/i, 'the commands of RediSearch 1', 'HSET, HGETALL, DEL and FT.DROPINDEX'],
+  [/^ft\.(add|safeadd|del|get|mget|drop|synadd)$/i, 'the commands of RediSearch 1', 'HSET, HGETALL, DEL, FT.DROPINDEX and FT.SYNUPDATE'],
   [/^cf\./i, 'cuckoo filters', 'a Bloom filter or a set'],
   [/^cms\./i, 'count-min sketches', 'HINCRBY'],
   [/^topk\./i, 'top-k sketches', 'ZINCRBY'],

@@ -5,7 +5,6 @@ import { latin1 } from '../../../commands/arguments.ts';
 import { viewOf } from '../../../commands/collection.ts';
 import { type Attribute, FORMAT } from '../definitions/definition.ts';
 import { DocumentFields, type Field, fieldNamed, indexedValues } from '../query/fields.ts';
-import type { Hits } from '../query/hits.ts';
 import type { Search } from '../query/matches.ts';
 import { foldCase } from '../text/folding.ts';
 import type { AggregateMeter } from './limits.ts';
@@ -13,7 +12,7 @@ import type { Load } from './rows.ts';
 import type { Value } from './values.ts';
 
 /** A property that needs no pause. */
-const atOnce = (read: (match: number) => Value): Load =>
+export const atOnce = (read: (match: number) => Value): Load =>
   // biome-ignore lint/correctness/useYield: the other loads do yield.
   function* (match) {
     return read(match);
@@ -22,18 +21,17 @@ const atOnce = (read: (match: number) => Value): Load =>
 export class Origin {
   /** What every row has without a LOAD: the distances, and with ADDSCORES the score. */
   readonly given = new Map<string, Load>();
+  /** What a row has only if a step names it. */
+  readonly offered = new Map<string, Load>();
   readonly #search: Search;
-  readonly #hits: Hits;
   /** The documents in the order of the rows. After KNN the nearest comes first. */
   readonly #documents: Int32Array;
   readonly #meter: AggregateMeter;
   /** The document that was opened last, so that its fields share one parse of its JSON. */
   #open: { readonly match: number; readonly content: DocumentFields } | null = null;
 
-  constructor(search: Search, hits: Hits, hasScores: boolean, meter: AggregateMeter) {
+  constructor(search: Search, documents: Int32Array, meter: AggregateMeter) {
     this.#search = search;
-    this.#hits = hits;
-    const documents = search.nearestFirst ?? hits.documents;
     this.#documents = documents;
     this.#meter = meter;
     meter.isExact = search.index.definition.format !== FORMAT.PLAIN;
@@ -41,12 +39,10 @@ export class Origin {
       const distance = atOnce((match) => search.distanceOf(name, documents[match]!));
       this.given.set(name, distance);
     }
-    const score = atOnce((match) => hits.scoreAt(hits.rowOf(documents[match]!)));
-    if (hasScores) this.given.set('__score', score);
   }
 
   get count(): number {
-    return this.#hits.count;
+    return this.#documents.length;
   }
 
   get isJson(): boolean {
@@ -64,14 +60,14 @@ export class Origin {
   /** For LOAD: a distance, an attribute, a field of a hash, a path or `__key`. */
   named(name: string): Load {
     const field = fieldNamed(this.#search, name);
-    return this.given.get(name) ?? ((match) => this.#value(field, match));
+    return this.given.get(name) ?? this.offered.get(name) ?? ((match) => this.#value(field, match));
   }
 
   /** For a name that a step uses without a LOAD. Null: it is neither an attribute nor `__key`. */
   implicit(name: string): Load | null {
     const field = fieldNamed(this.#search, name);
     const { attribute } = field;
-    if (attribute === null && field.kind !== 'key') return null;
+    if (attribute === null && field.kind !== 'key') return this.offered.get(name) ?? null;
     const isFolded = attribute !== null && !this.isJson && sortsInLowerCase(attribute);
     return (match) => (isFolded ? this.#folded(field, match) : this.#value(field, match));
   }

@@ -4,6 +4,7 @@
  */
 import { WORK } from '../../../budget/budget.ts';
 import { refuse } from '../../../budget/refusal.ts';
+import type { QueryOptions } from '../query/options.ts';
 import { compileExpression, type Expression, type Scope } from './expressions.ts';
 import { Grouping } from './grouping.ts';
 import type { AggregateMeter } from './limits.ts';
@@ -12,6 +13,10 @@ import type { Step } from './request.ts';
 import { type Column, Columns, type Rows } from './rows.ts';
 import { sortedRows } from './sorting.ts';
 import { isTrue } from './values.ts';
+
+/** What FT.PROFILE calls each kind of step. A LOAD does no work where it stands. */
+// biome-ignore format: a table
+const STAGES = { apply: 'Projector', filter: 'Filter', group: 'Grouper', sort: 'Sorter', limit: 'Pager/Limiter' };
 
 export class Pipeline {
   /** The rows and their properties after the last step. Rows are computed as they are taken. */
@@ -27,16 +32,25 @@ export class Pipeline {
   readonly #origin: Origin;
   readonly #scope: Omit<Scope, 'columns'>;
 
-  constructor(origin: Origin, steps: readonly Step[], scope: Omit<Scope, 'columns'>) {
+  constructor(
+    origin: Origin,
+    steps: readonly Step[],
+    { parameters, profile }: QueryOptions,
+    meter: AggregateMeter,
+  ) {
     this.#origin = origin;
-    this.#scope = scope;
+    this.#scope = { parameters, meter };
     this.total = origin.count;
-    this.rows = matchRows(origin.count, scope.meter);
+    const counted = (type: string, rows: Rows): Rows => profile?.counted(type, rows) ?? rows;
+    this.rows = counted('Index', matchRows(origin.count, meter));
     this.columns = new Columns(
       (name) => origin.implicit(name) ?? (this.showsAllFields ? origin.named(name) : null),
     );
     for (const [name, load] of origin.given) this.columns.add(name, load);
-    for (const [at, step] of steps.entries()) this.#add(step, steps[at + 1] ?? null);
+    for (const [at, step] of steps.entries()) {
+      this.#add(step, steps[at + 1] ?? null);
+      if (step.kind !== 'load') this.rows = counted(STAGES[step.kind], this.rows);
+    }
     for (const name of this.columns.byName.keys()) this.columns.use(name);
     this.rows = this.#loaded();
   }

@@ -48,21 +48,21 @@ export const propertyName = (word: string): string => (word[0] === '@' ? word.sl
 
 /** Its constructor may refuse. */
 export class AggregateRequest {
-  readonly query: QueryOptions;
   readonly steps: Step[] = [];
   addsScores = false;
   cursor: CursorOptions | null = null;
   readonly #reader: OptionReader;
+  readonly #command: string;
   #stepCount = 0;
   #nameCount = 0;
   #expressionBytes = 0;
 
-  constructor(reader: OptionReader, query: QueryOptions) {
-    if (reader.args.count > WORDS_MAX) refuse(`ERR FT.AGGREGATE takes at most ${WORDS_MAX} words`);
-    this.query = query;
+  constructor(reader: OptionReader, query: QueryOptions, command = 'FT.AGGREGATE') {
+    if (reader.args.count > WORDS_MAX) refuse(`ERR ${command} takes at most ${WORDS_MAX} words`);
+    this.#command = command;
     this.#reader = reader;
     while (reader.hasMore) {
-      if (takeQueryOption(reader, this.query) || this.#takeOption()) continue;
+      if (takeQueryOption(reader, query) || this.#takeOption()) continue;
       this.steps.push(this.#step());
       this.#countStep();
     }
@@ -70,6 +70,8 @@ export class AggregateRequest {
 
   #takeOption(): boolean {
     const reader = this.#reader;
+    // The order of the combined scores costs nothing, so NOSORT keeps it.
+    if (this.#command === 'FT.HYBRID' && reader.take('NOSORT')) return true;
     if (reader.take('ADDSCORES')) this.addsScores = true;
     else if (reader.take('WITHCURSOR')) this.cursor = this.#cursor();
     // The count is always exact.
@@ -105,8 +107,10 @@ export class AggregateRequest {
       return { kind: 'limit', offset: reader.integer(), count: reader.integer() };
     }
     const option = reader.args.oneOf(reader.word, UNSUPPORTED);
-    if (option !== null) refuse(`ERR ${option} is not supported in FT.AGGREGATE`);
-    return refuse(`ERR Unknown argument ${shown(reader.args.quoted(reader.word))} of FT.AGGREGATE`);
+    if (option !== null) refuse(`ERR ${option} is not supported in ${this.#command}`);
+    return refuse(
+      `ERR Unknown argument ${shown(reader.args.quoted(reader.word))} of ${this.#command}`,
+    );
   }
 
   #load(): Step {

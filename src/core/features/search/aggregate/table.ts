@@ -6,21 +6,18 @@
  */
 
 import type { Job } from '../../../budget/job.ts';
-import { orRefusal } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1 } from '../../../commands/arguments.ts';
 import { spanOf, viewOf } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import { commands, NO_KEY } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
 import { prepareSearch } from '../query/matches.ts';
-import { OptionReader, QueryOptions } from '../query/options.ts';
+import { OptionReader, type QueryOptions } from '../query/options.ts';
 import { ROW_END, ROW_START, writeEnd, writeStart } from './frame.ts';
 import { AggregateMeter, EXPRESSION_BYTES_MAX } from './limits.ts';
-import { Origin } from './origin.ts';
+import { atOnce, Origin } from './origin.ts';
 import { Pipeline } from './pipeline.ts';
-import { AggregateRequest, cursorOf } from './request.ts';
+import { AggregateRequest } from './request.ts';
 import { type Absence, type Column, type Row, valueIn } from './rows.ts';
 import { isList, type Scalar, textOf } from './values.ts';
 
@@ -76,58 +73,47 @@ function* writeOtherFields({ out, origin, pipeline, meter }: Output, row: Row): 
 
 const JSON_ROOT = spanOf(Uint8Array.of(0x24));
 
-function* writeResult(output: Output): Job {
+/** Returns the number of rows. In RESP3, those of FT.AGGREGATE are framed like the results of FT.SEARCH. */
+export function* writeRows(output: Output, isFramed: boolean): Job<number> {
   const { out, pipeline } = output;
-  const start = out.mark;
   let count = 0;
   for (const row of pipeline.rows) {
     if (row === null) {
       yield;
       continue;
     }
-    if (out.isResp3) out.raw(ROW_START);
+    if (isFramed) out.raw(ROW_START);
     const { mark } = out;
     const named = yield* writeColumns(output, row);
     const others = pipeline.showsAllFields ? yield* writeOtherFields(output, row) : 0;
     out.insertHeader(mark, 'map', named + others);
-    if (out.isResp3) out.raw(ROW_END);
+    if (isFramed) out.raw(ROW_END);
     count++;
   }
+  return count;
+}
+
+export function* answerAggregate(
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  query: QueryOptions,
+): Job {
+  const { steps, addsScores, cursor } = new AggregateRequest(new OptionReader(args, 3), query);
+  const search = yield* prepareSearch(args, keys, query);
+  const meter = new AggregateMeter(keys);
+  const hits = yield* search.run(addsScores);
+  const documents = search.nearestFirst ?? hits.documents.subarray(0, hits.count);
+  const origin = new Origin(search, documents, meter);
+  const score = atOnce((match) => hits.scoreAt(hits.rowOf(documents[match]!)));
+  if (addsScores) origin.given.set('__score', score);
+  const pipeline = new Pipeline(origin, steps, query, meter);
+  if (cursor !== null) out.array(2);
+  const start = out.mark;
+  const count = yield* writeRows({ out, origin, pipeline, meter, level: keys.level }, out.isResp3);
   const end = out.mark;
   writeStart(out, count, pipeline.total);
   out.moveBefore(start, end);
   writeEnd(out, pipeline.total);
-}
-
-function* answer(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const query = new QueryOptions(keys.level);
-  const { steps, addsScores, cursor } = new AggregateRequest(new OptionReader(args, 3), query);
-  const search = yield* prepareSearch(args, keys, query);
-  const meter = new AggregateMeter(keys);
-  const origin = new Origin(search, yield* search.run(addsScores), addsScores, meter);
-  const pipeline = new Pipeline(origin, steps, { parameters: query.parameters, meter });
-  if (cursor !== null) out.array(2);
-  yield* writeResult({ out, origin, pipeline, meter, level: keys.level });
   if (cursor !== null) out.integer(0);
 }
-
-function* aggregate(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const { mark } = out;
-  const refusal = yield* orRefusal(answer(args, keys, out));
-  if (typeof refusal !== 'string') return;
-  out.cut(mark);
-  out.error(refusal);
-}
-
-const OPTIONS =
-  '[LOAD count field [field ...]] ' +
-  '[GROUPBY count property [property ...] [REDUCE reducer count [argument ...] [AS name]]] ' +
-  '[APPLY expression AS name] [FILTER expression] [SORTBY count property [property ...] [MAX rows]] ' +
-  '[LIMIT offset count] [WITHCURSOR [COUNT rows] [MAXIDLE milliseconds]] [ADDSCORES] [SCORER scorer] ' +
-  '[VERBATIM] [TIMEOUT milliseconds] [PARAMS count name value [name value ...]] [DIALECT dialect]';
-
-// biome-ignore format: a table
-export const AGGREGATE_COMMANDS = commands('search', SINCE.search, [
-  [`FT.AGGREGATE index query ${OPTIONS}`, -3, READS_INDEX, NO_KEY, aggregate,
-    'Groups, computes, filters and sorts the fields of the documents that match a query', { ...BY_INDEX, isPostponable: true, cursorOf }],
-]);

@@ -11,6 +11,9 @@ import { readDefinition } from './schema.ts';
 export const SEARCH_RECORD = asciiBytes('search');
 export const SEARCH_RECORD_BYTES_MAX = 4 * 1024 * 1024;
 
+/** From the name of a group of synonyms to its terms, which are folded and sorted. */
+export type Synonyms = ReadonlyMap<string, readonly string[]>;
+
 /** It never changes. A command makes a new one. */
 export interface SearchCatalog {
   /** In the order of their creation. */
@@ -19,15 +22,37 @@ export interface SearchCatalog {
   readonly dropping: readonly Definition[];
   /** From an alias to the name of its index. */
   readonly aliases: ReadonlyMap<string, string>;
+  /** From the name of an index to its synonyms, if it has any. */
+  readonly synonyms: ReadonlyMap<string, Synonyms>;
 }
 
-export const NO_INDEXES: SearchCatalog = { indexes: [], dropping: [], aliases: new Map() };
+export const NO_INDEXES: SearchCatalog = {
+  indexes: [],
+  dropping: [],
+  aliases: new Map(),
+  synonyms: new Map(),
+};
 
 export const isEmptyCatalog = ({ indexes, dropping }: SearchCatalog): boolean =>
   indexes.length === 0 && dropping.length === 0;
 
 export const indexNamed = ({ indexes }: SearchCatalog, name: string): Definition | null =>
   indexes.find((index) => index.name === name) ?? null;
+
+/** Only a cache. */
+const GROUPS_OF_TERMS = new WeakMap<Synonyms, Map<string, string[]>>();
+
+/** Returns a map from each term to the groups that have it. */
+export function groupsOfTerms(synonyms: Synonyms): ReadonlyMap<string, readonly string[]> {
+  const known = GROUPS_OF_TERMS.get(synonyms);
+  if (known !== undefined) return known;
+  const groups = new Map<string, string[]>();
+  for (const [group, terms] of synonyms) {
+    for (const term of terms) (groups.get(term) ?? groups.set(term, []).get(term)!).push(group);
+  }
+  GROUPS_OF_TERMS.set(synonyms, groups);
+  return groups;
+}
 
 const lineOf = (words: readonly string[]): string =>
   `${words.map((word) => `${word.length}:${word}`).join('')}\n`;
@@ -41,11 +66,21 @@ const wordsOf = (kind: string, { id, format, words }: Definition): string[] => [
   ...words,
 ];
 
-export function writeSearchCatalog({ indexes, dropping, aliases }: SearchCatalog): Uint8Array {
+/** Returns the index, the group and the terms of each group. */
+const synonymWords = (synonyms: SearchCatalog['synonyms']): string[][] =>
+  [...synonyms].flatMap(([index, groups]) => [...groups].map((it) => [index, ...it.flat()]));
+
+export function writeSearchCatalog({
+  indexes,
+  dropping,
+  aliases,
+  synonyms,
+}: SearchCatalog): Uint8Array {
   const lines = [
     ...indexes.map((index) => wordsOf('index', index)),
     ...dropping.map((index) => wordsOf('dropping', index)),
     ...[...aliases].map((pair) => ['alias', ...pair]),
+    ...synonymWords(synonyms).map((words) => ['synonyms', ...words]),
   ];
   return latin1Bytes(lines.map(lineOf).join(''));
 }
@@ -69,7 +104,12 @@ export function readSearchCatalog(record: Uint8Array | undefined): SearchCatalog
   const indexes: Definition[] = [];
   const dropping: Definition[] = [];
   const aliases = new Map<string, string>();
+  const synonyms = new Map<string, Map<string, string[]>>();
   for (const [kind, first, ...words] of linesIn(latin1(record))) {
+    if (kind === 'synonyms') {
+      synonyms.set(first!, (synonyms.get(first!) ?? new Map()).set(words[0]!, words.slice(1)));
+      continue;
+    }
     if (kind === 'alias') {
       aliases.set(first!, words[0]!);
       continue;
@@ -79,11 +119,12 @@ export function readSearchCatalog(record: Uint8Array | undefined): SearchCatalog
     assert(typeof definition !== 'string', 'internal', 'a stored index has invalid words');
     (kind!.startsWith('index') ? indexes : dropping).push(definition);
   }
-  return { indexes, dropping, aliases };
+  return { indexes, dropping, aliases, synonyms };
 }
 
-/** The commands that give an empty cluster these indexes and aliases, if they run in this order. */
-export const commandsOfCatalog = ({ indexes, aliases }: SearchCatalog): string[][] => [
+/** The commands that give an empty cluster these indexes, aliases and synonyms, if they run in this order. */
+export const commandsOfCatalog = ({ indexes, aliases, synonyms }: SearchCatalog): string[][] => [
   ...indexes.map(({ words }) => ['FT.CREATE', ...words]),
   ...[...aliases].map((pair) => ['FT.ALIASADD', ...pair]),
+  ...synonymWords(synonyms).map((words) => ['FT.SYNUPDATE', ...words]),
 ];

@@ -67,7 +67,7 @@ function wordsFrom(args: Arguments, first: number, keys: KeySpace): string[] | n
   return Array.from({ length: args.count - first }, (_, word) => args.text(first + word));
 }
 
-function change(keys: KeySpace, out: RespWriter, changed: Partial<SearchCatalog>): void {
+export function change(keys: KeySpace, out: RespWriter, changed: Partial<SearchCatalog>): void {
   if (searchSpaceOf(keys).change({ ...searchSpaceOf(keys).catalog, ...changed }))
     out.raw('+OK\r\n');
   else out.error(`ERR All indexes' definitions have at most ${SEARCH_RECORD_BYTES_MAX} bytes`);
@@ -169,7 +169,7 @@ export const alter: Run = (args, keys, out) => {
 };
 
 export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const { indexes, dropping, aliases } = searchSpaceOf(keys).catalog;
+  const { indexes, dropping, aliases, synonyms } = searchSpaceOf(keys).catalog;
   if (args.count === 4 && args.is(2, DROP_STEP.AWAIT)) {
     const id = args.integer(3);
     return dropping.some((index) => index.id === id) ? out.integer(id!) : out.raw('+OK\r\n');
@@ -193,6 +193,7 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
     indexes: indexes.filter((index) => index !== dropped),
     dropping: hasKeysLeft ? [...dropping, dropped] : dropping,
     aliases: new Map([...aliases].filter(([, name]) => name !== dropped.name)),
+    synonyms: new Map([...synonyms].filter(([name]) => name !== dropped.name)),
   });
   if (deletes && isFull) {
     const words = ['FT.DROPINDEX', dropped.name, 'DD', 'PREFIX', ...dropped.prefixes];

@@ -41,7 +41,7 @@ const TYPES = Object.keys(FLAGS_OF) as AttributeType[];
 const MATCHERS = ['DM:EN', 'DM:FR', 'DM:PT', 'DM:ES'];
 
 /**
- * There is no highlighting, and no lower limit on TEXT attributes, so the first two always hold. An index
+ * Highlighting stores nothing, and TEXT attributes have no lower limit, so the first two always hold. An index
  * covers the keys that are older than it even with SKIPINITIALSCAN (ADR 0120).
  */
 const ONLY_REPORTED = ['NOHL', 'MAXTEXTFIELDS', 'SKIPINITIALSCAN'];

@@ -107,7 +107,9 @@ test('only database 0 has indexes, and its flush drops them even if it has no ke
   const replica = formed();
   reply(replica, 'FT.CREATE i SCHEMA g TAG');
   expect(wordsOf(replica, 'FT.CREATE o SCHEMA g TAG', 1)).toBe('-Cannot create index on db != 0');
-  expect(wordsOf(replica, 'FT.INFO i', 1)).toBe('-i: no such index (only database 0 has indexes)');
+  expect(wordsOf(replica, 'FT.INFO i', 1)).toMatch(
+    /no such index.* \(only database 0 has indexes\)$/,
+  );
   wordsOf(replica, 'FLUSHDB', 1);
   expect(wordsOf(replica, 'FT._LIST')).toBe('+i');
   wordsOf(replica, 'FLUSHDB');
@@ -144,7 +146,12 @@ test('any words give a definition or an error, and the catalog gives each defini
     const index = readDefinition(round, ['', ...some(3), 'SCHEMA', ...some(2), 'TAG', ...some(4)]);
     if (typeof index === 'string') continue;
     valid++;
-    const catalog = { indexes: [index], dropping: [index], aliases: new Map([['\n', '']]) };
+    const catalog = {
+      synonyms: new Map(),
+      indexes: [index],
+      dropping: [index],
+      aliases: new Map([['\n', '']]),
+    };
     const read = readSearchCatalog(writeSearchCatalog(catalog));
     expect([read, commandsOfCatalog(read).length]).toEqual([catalog, 2]);
   }

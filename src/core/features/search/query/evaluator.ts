@@ -17,6 +17,7 @@ import { indexedValues } from './fields.ts';
 import { DROPPED, Hits, rescored, scoresIn, sortedHits, sum, Union, united } from './hits.ts';
 import { LOOKUP_STEPS, type SearchMeter } from './meter.ts';
 import type { List, Plan, WordList } from './plan.ts';
+import type { Profile } from './profile.ts';
 import { hasProximity } from './proximity.ts';
 import { type Scorer, WEIGHT_MAX } from './scores.ts';
 import type { VectorClause } from './syntax.ts';
@@ -40,14 +41,26 @@ export class Evaluator {
   readonly #meter: SearchMeter;
   /** Null: no scores are needed. */
   readonly #scorer: Scorer | null;
+  readonly #profile: Profile | null;
 
-  constructor(index: IndexReader, meter: SearchMeter, scorer: Scorer | null) {
+  constructor(
+    index: IndexReader,
+    meter: SearchMeter,
+    scorer: Scorer | null,
+    profile: Profile | null,
+  ) {
+    this.#profile = profile;
     this.#index = index;
     this.#meter = meter;
     this.#scorer = scorer;
   }
 
-  *matches(plan: Plan, candidates: Candidates): Job<Hits> {
+  matches(plan: Plan, candidates: Candidates): Job<Hits> {
+    const job = this.#matches(plan, candidates);
+    return this.#profile?.matched(plan, candidates, this.#meter, job) ?? job;
+  }
+
+  *#matches(plan: Plan, candidates: Candidates): Job<Hits> {
     if (this.#meter.isDueAfter(1)) yield;
     if (plan.size === 0 || candidates?.count === 0) return new Hits();
     switch (plan.kind) {

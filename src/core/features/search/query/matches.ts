@@ -4,8 +4,10 @@ import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import { NOT_ALL_KEYS } from '../definitions/changes.ts';
 import { findDefinition, noSuchIndex, openIndex } from '../definitions/open.ts';
 import type { IndexReader } from '../index/index-reader.ts';
+import { searchSpaceOf } from '../index/search-indexes.ts';
 import { Evaluator } from './evaluator.ts';
 import { DROPPED, type Hits, rescored, scoresIn } from './hits.ts';
 import { NAME_BYTES_MAX, QUERY_BYTES_MAX } from './limits.ts';
@@ -41,6 +43,13 @@ export class Search {
     this.#planner = new Planner(index, options, this.meter);
     this.distanceNames = this.#planner.distanceNames;
     this.#seesAll = index.definition.prefixes.every((prefix) => keys.mayReadPrefix(prefix));
+    // A profile counts documents that the caller may not read too.
+    if (options.profile !== null && !this.#seesAll) refuse(NOT_ALL_KEYS);
+  }
+
+  /** After `prepare`. */
+  get plan(): Plan {
+    return this.#plan!;
   }
 
   /** The name of KNN's distance, or null. */
@@ -63,10 +72,12 @@ export class Search {
   /** The matches among `candidates`, or among all documents. Without `wantsScores` each has the score 0. */
   *run(wantsScores: boolean, candidates: Hits | null = null): Job<Hits> {
     const { index, meter } = this;
-    const { scorer: name, tanhFactor } = this.#options;
+    const { scorer: name, tanhFactor, profile } = this.#options;
     const scorer = wantsScores ? new Scorer(name, index, meter, this.#seesAll) : null;
-    this.#evaluator = new Evaluator(index, meter, scorer);
-    const hits = yield* this.#readableMatches(this.#evaluator, candidates);
+    this.#evaluator = new Evaluator(index, meter, scorer, profile);
+    const job = this.#readableMatches(this.#evaluator, candidates);
+    const isMeasured = profile !== null && this.#query.nearest !== null;
+    const hits = yield* isMeasured ? profile.measured([['Type', 'VECTOR']], meter, job) : job;
     return scorer === null ? hits : yield* scorer.finished(hits, tanhFactor);
   }
 
@@ -106,17 +117,25 @@ export class Search {
   }
 }
 
-/** Word 1 names the index, and word 2 is the query. It may refuse. */
+/** Returns the text of the query in a word, and counts the work of parsing it. It may refuse. */
+export function queryAt(args: Arguments, word: number, keys: KeySpace): string {
+  if (args.bytes[word]! > QUERY_BYTES_MAX)
+    refuse(`ERR A query has at most ${QUERY_BYTES_MAX} bytes`);
+  keys.spend(QUERY_BYTE_WORK * args.bytes[word]!);
+  return args.text(word);
+}
+
+/** Word 1 names the index. It may refuse. */
 export function* prepareSearch(
   args: Arguments,
   keys: KeySpace,
   options: QueryOptions,
+  queryWord = 2,
 ): Job<Search> {
   const definition = args.bytes[1]! > NAME_BYTES_MAX ? null : findDefinition(keys, args.text(1));
   if (definition === null) refuse(noSuchIndex(keys, `No such index ${args.quoted(1)}`));
-  if (args.bytes[2]! > QUERY_BYTES_MAX) refuse(`ERR A query has at most ${QUERY_BYTES_MAX} bytes`);
-  keys.spend(QUERY_BYTE_WORK * args.bytes[2]!);
-  const query = parseQuery(args.text(2), options, definition);
+  options.synonyms = searchSpaceOf(keys).catalog.synonyms.get(definition.name) ?? null;
+  const query = parseQuery(queryAt(args, queryWord, keys), options, definition);
   const index = yield* openIndex(keys, definition);
   if (typeof index === 'string') refuse(index);
   const search = new Search(keys, index, query, options);

@@ -19,6 +19,10 @@ export class SearchMeter implements Meter {
     this.keys = keys;
   }
 
+  get steps(): number {
+    return this.#steps;
+  }
+
   count(steps: number): void {
     this.#steps += steps;
     this.keys.charge(steps);

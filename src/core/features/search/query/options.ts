@@ -2,10 +2,12 @@
 
 import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
+import type { Synonyms } from '../definitions/catalog.ts';
 import { FORMAT, formatAt } from '../definitions/definition.ts';
 import { type Language, languageNamed, unknownLanguage } from '../text/languages.ts';
 import { LIST_ITEMS_MAX, NAME_BYTES_MAX, unsupported } from './limits.ts';
 import type { Dialect } from './parser.ts';
+import type { Profile } from './profile.ts';
 import { SCORERS, type ScorerName } from './scores.ts';
 import type { Clause } from './syntax.ts';
 
@@ -28,6 +30,12 @@ export class QueryOptions {
   keys: string[] | null = null;
   /** Further conditions, from FILTER and GEOFILTER. */
   readonly filters: Clause[] = [];
+  /** After EXPANDER SYNONYM, a word matches its synonyms, but no other words with its stem or its sound. */
+  hasOnlySynonyms = false;
+  /** The synonyms of the index, once it is found. Null: it has none. */
+  synonyms: Synonyms | null = null;
+  /** Only FT.PROFILE has one. */
+  profile: Profile | null = null;
   /** The group's feature level. */
   readonly level: number;
 

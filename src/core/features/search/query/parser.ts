@@ -14,6 +14,7 @@
 
 import { refuse } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
+import { groupsOfTerms, type Synonyms } from '../definitions/catalog.ts';
 import { type Definition, FORMAT } from '../definitions/definition.ts';
 import { foldCase } from '../text/folding.ts';
 import { isWordByte, unescaped } from '../text/words.ts';
@@ -41,8 +42,7 @@ const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
 /** It may refuse. */
 export function parseQuery(text: string, options: QueryOptions, index: Splitting): Query {
-  const { dialect, parameters, level } = options;
-  return new Parser(new Scanner(text, parameters, level), dialect, index).query();
+  return new Parser(new Scanner(text, options.parameters, options.level), options, index).query();
 }
 
 /** What decides how an index splits its text. */
@@ -51,6 +51,7 @@ type Splitting = Pick<Definition, 'format' | 'stopWords'>;
 class Parser {
   readonly #scanner: Scanner;
   readonly #dialect: Dialect;
+  readonly #synonyms: Synonyms | null;
   readonly #isPlain: boolean;
   readonly #stopWords: ReadonlySet<string>;
   /** The text of the last term, with its backslashes. */
@@ -58,11 +59,12 @@ class Parser {
   #depth = 0;
   #nearest: Nearest | null = null;
 
-  constructor(scanner: Scanner, dialect: Dialect, { format, stopWords }: Splitting) {
+  constructor(scanner: Scanner, options: QueryOptions, { format, stopWords }: Splitting) {
     this.#isPlain = format === FORMAT.PLAIN;
     this.#stopWords = stopWords;
     this.#scanner = scanner;
-    this.#dialect = dialect;
+    this.#dialect = options.dialect;
+    this.#synonyms = options.isVerbatim ? null : options.synonyms;
   }
 
   query(): Query {
@@ -238,8 +240,22 @@ class Parser {
 
   /** `term` is the one that was read last. */
   #clauseOf(term: Term): Clause {
-    if (this.#isPlain) return { kind: 'word', term };
-    return splitTerm(this.#scanner, term, this.#written, this.#stopWords);
+    const own: Clause = this.#isPlain
+      ? { kind: 'word', term }
+      : splitTerm(this.#scanner, term, this.#written, this.#stopWords);
+    if (this.#synonyms === null || term.kind !== 'exact') return own;
+    return joined('or', [own, ...this.#synonymsOf(foldCase(term.text), this.#synonyms)]);
+  }
+
+  /** Each synonym matches as if it were quoted, so it may have several words. */
+  #synonymsOf(text: string, synonyms: Synonyms): Clause[] {
+    const groups = this.#stopWords.has(text) ? [] : (groupsOfTerms(synonyms).get(text) ?? []);
+    const terms = groups.flatMap((group) => synonyms.get(group)!);
+    this.#scanner.countTerms(terms.length);
+    return [...new Set(terms)].flatMap((term) => {
+      const words = term === text ? [] : phraseWords(this.#scanner, term, this.#isPlain);
+      return words.length === 0 ? [] : { kind: 'phrase', words };
+    });
   }
 
   /** The end of the number that starts here, or -1. */

@@ -32,8 +32,13 @@ export type Plan = { readonly size: number } & (
   | { readonly kind: 'and'; readonly parts: readonly Plan[]; readonly proximity: Proximity | null }
   | { readonly kind: 'or'; readonly parts: readonly Plan[] }
   | { readonly kind: 'not' | 'optional'; readonly part: Plan }
-  /** These two match the documents of any of their lists. */
-  | { readonly kind: 'words'; readonly lists: readonly WordList[]; readonly weight: number }
+  /** These two match the documents of any of their lists. `word` is empty for a pattern or a fuzzy word. */
+  | {
+      readonly kind: 'words';
+      readonly lists: readonly WordList[];
+      readonly weight: number;
+      readonly word: string;
+    }
   | { readonly kind: 'lists'; readonly lists: readonly List[]; readonly weight: number }
   /** The documents with a number in one of the ranges that passes the test. */
   | {

@@ -145,7 +145,12 @@ export class Planner {
   }
 
   /** Null: the clause has only stop words, so it is left out. */
-  *#plan(clause: Clause, scope: Scope): Job<Plan | null> {
+  #plan(clause: Clause, scope: Scope): Job<Plan | null> {
+    const job = this.#planOf(clause, scope);
+    return this.#options.profile?.planned(clause, this.#meter, job) ?? job;
+  }
+
+  *#planOf(clause: Clause, scope: Scope): Job<Plan | null> {
     if (this.#meter.isDueAfter(1)) yield;
     const index = this.#index;
     const { documentCount } = index;
@@ -230,9 +235,9 @@ export class Planner {
     return !this.#options.keepsStopWords && isStopWord(this.#index.definition, word);
   }
 
-  #wordsPlan(all: readonly WordList[], { weight }: Scope): Plan {
+  #wordsPlan(all: readonly WordList[], { weight }: Scope, word = ''): Plan {
     const lists = all.filter(({ size, fields }) => size > 0 && fields?.size !== 0);
-    return { kind: 'words', lists, weight, size: totalSize(lists) };
+    return { kind: 'words', lists, weight, word, size: totalSize(lists) };
   }
 
   #exactWord(word: string, scope: Scope, isStemmed: boolean): Plan | null {
@@ -244,7 +249,7 @@ export class Planner {
     if (word === '' && !texts.some(({ flags }) => flags.has('INDEXEMPTY')))
       refuse(NEEDS_INDEXEMPTY);
     const lists = [this.#list(() => index.word(word), fields)];
-    if (!isStemmed || word === '') return this.#wordsPlan(lists, scope);
+    if (!isStemmed || word === '') return this.#wordsPlan(lists, scope, word);
     lists.push(...this.#soundLists(word, texts, scope));
     const stem = this.stemOf(word);
     lists.push(this.#list(() => index.stem(stem), fields));
@@ -253,7 +258,7 @@ export class Planner {
       const isSame = stemmed.length === texts.length;
       lists.push(this.#list(() => index.word(stem), isSame ? fields : new Set(stemmed)));
     }
-    return this.#wordsPlan(lists, scope);
+    return this.#wordsPlan(lists, scope, word);
   }
 
   /** `texts` are the attributes in which the word counts. Only those with PHONETIC have sounds. */
@@ -269,7 +274,8 @@ export class Planner {
   *#word(term: Term, scope: Scope): Job<Plan | null> {
     const index = this.#index;
     const text = foldCase(term.text);
-    if (term.kind === 'exact') return this.#exactWord(text, scope, !this.#options.isVerbatim);
+    const isStemmed = !this.#options.isVerbatim && !this.#options.hasOnlySynonyms;
+    if (term.kind === 'exact') return this.#exactWord(text, scope, isStemmed);
     if (term.kind === 'pattern' && isShortAffix(text)) return NOTHING;
     const lists: WordList[] = [];
     const add = (word: string) => lists.push(this.#list(() => index.word(word), scope.fields));

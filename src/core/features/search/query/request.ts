@@ -2,15 +2,18 @@
 
 import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { KEY_BYTES_MAX } from '../../../types.ts';
 import { exactIn } from '../definitions/numbers.ts';
 import { circleOf } from './conditions.ts';
+import { type Highlight, readHighlight, readSummary, type Summary } from './excerpts.ts';
 import { LIST_ITEMS_MAX, RESULTS_MAX, unsupported } from './limits.ts';
 import type { SearchMeter } from './meter.ts';
-import { OptionReader, QueryOptions, takeQueryOption } from './options.ts';
+import { OptionReader, type QueryOptions, takeQueryOption } from './options.ts';
 import { numberOf } from './scanner.ts';
 
+/** The first three are left out only below the capability `fullerSearch`. */
 const LEFT_OUT = ['HIGHLIGHT', 'SUMMARIZE', 'EXPANDER', 'EXPLAINSCORE', 'PAYLOAD', 'FORMAT'];
 
 export class SearchRequest {
@@ -26,9 +29,11 @@ export class SearchRequest {
   withSortKeys = false;
   /** No document has a payload, so each is null. */
   withPayloads = false;
+  highlight: Highlight | null = null;
+  summary: Summary | null = null;
 
-  constructor(level: number) {
-    this.query = new QueryOptions(level);
+  constructor(query: QueryOptions) {
+    this.query = query;
   }
 }
 
@@ -91,6 +96,11 @@ function readGeoFilter(reader: OptionReader, { query }: SearchRequest): void {
   query.filters.push({ kind: 'places', field, circle: circleOf(numbers, reader.name()) });
 }
 
+function readExpander(reader: OptionReader, query: QueryOptions): void {
+  if (reader.take('SYNONYM')) query.hasOnlySynonyms = true;
+  else if (!reader.take('DEFAULT')) reader.fail('It takes DEFAULT or SYNONYM');
+}
+
 function refuseOption({ args, word }: OptionReader): never {
   const option = args.oneOf(word, LEFT_OUT);
   if (option !== null) refuse(unsupported(`${option} of FT.SEARCH`));
@@ -98,9 +108,13 @@ function refuseOption({ args, word }: OptionReader): never {
 }
 
 /** It may refuse. */
-export function* readRequest(args: Arguments, meter: SearchMeter): Job<SearchRequest> {
-  const request = new SearchRequest(meter.keys.level);
-  const { query } = request;
+export function* readRequest(
+  args: Arguments,
+  meter: SearchMeter,
+  query: QueryOptions,
+): Job<SearchRequest> {
+  const request = new SearchRequest(query);
+  const isFull = query.level >= SINCE.fullerSearch;
   const reader = new OptionReader(args, 3);
   while (reader.hasMore) {
     const { word } = reader;
@@ -111,6 +125,9 @@ export function* readRequest(args: Arguments, meter: SearchMeter): Job<SearchReq
     else if (reader.take('WITHSCORES')) request.withScores = true;
     else if (reader.take('WITHSORTKEYS')) request.withSortKeys = true;
     else if (reader.take('WITHPAYLOADS')) request.withPayloads = true;
+    else if (isFull && reader.take('HIGHLIGHT')) request.highlight = readHighlight(reader);
+    else if (isFull && reader.take('SUMMARIZE')) request.summary = readSummary(reader);
+    else if (isFull && reader.take('EXPANDER')) readExpander(reader, query);
     else if (reader.take('FILTER')) readNumericFilter(reader, request);
     else if (reader.take('GEOFILTER')) readGeoFilter(reader, request);
     else if (reader.take('INFIELDS'))

@@ -2,20 +2,20 @@
 
 import { formatDouble } from '../../../../base/double.ts';
 import type { Job } from '../../../budget/job.ts';
-import { orRefusal, refuse } from '../../../budget/refusal.ts';
-import { SINCE } from '../../../capabilities.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import { type Arguments, latin1 } from '../../../commands/arguments.ts';
-import { spanOf, viewOf } from '../../../commands/collection.ts';
+import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import { commands, NO_KEY } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { ROW_END, writeEnd, writeStart } from '../aggregate/frame.ts';
+import type { Attribute } from '../definitions/definition.ts';
 import { formatExact } from '../definitions/numbers.ts';
-import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
+import { Excerpts } from './excerpts.ts';
 import { DocumentFields, type Field, fieldNamed } from './fields.ts';
 import { shown } from './limits.ts';
 import { prepareSearch, type Search } from './matches.ts';
 import { LOOKUP_STEPS, SearchMeter } from './meter.ts';
+import type { QueryOptions } from './options.ts';
 import { type Result, rank, type Sorting } from './ranking.ts';
 import { readRequest, type SearchRequest } from './request.ts';
 
@@ -48,6 +48,7 @@ class ResultWriter {
   readonly #request: SearchRequest;
   readonly #fields: ReadonlyMap<string, Field>;
   readonly #out: RespWriter;
+  readonly #excerpts: Excerpts | null;
 
   constructor(
     search: Search,
@@ -59,6 +60,12 @@ class ResultWriter {
     this.#request = request;
     this.#fields = fields;
     this.#out = out;
+    const { highlight, summary, returned, hasContent } = request;
+    this.#excerpts = (highlight ?? summary) && new Excerpts(search, highlight, summary);
+    if (this.#excerpts && hasContent && !returned && search.index.definition.keyType === 'JSON')
+      refuse(
+        'ERR In an index of JSON, HIGHLIGHT and SUMMARIZE need RETURN with the TEXT attributes',
+      );
   }
 
   *write(total: number, results: readonly Result[]): Job {
@@ -96,27 +103,35 @@ class ResultWriter {
     const out = this.#label('extra_attributes');
     const { mark } = out;
     const content = new DocumentFields(this.#search, document, 'use');
-    const named = yield* this.#namedValues(content);
-    const others = this.#request.returned === null ? yield* this.#wholeDocument(content) : 0;
+    const named = yield* this.#namedValues(content, document);
+    const others =
+      this.#request.returned === null ? yield* this.#wholeDocument(content, document) : 0;
     out.insertHeader(mark, 'map', named + others);
   }
 
+  *#excerpt(document: number, attribute: Attribute, text: Span): Job {
+    this.#search.meter.count(text.bytes >>> 3);
+    this.#out.string(yield* this.#excerpts!.of(document, attribute, latin1(viewOf(text))));
+  }
+
   /** These two return the number of fields that they have written. */
-  *#namedValues(content: DocumentFields): Job<number> {
+  *#namedValues(content: DocumentFields, document: number): Job<number> {
     const out = this.#out;
     let count = 0;
     for (const [name, field] of this.#fields) {
       const value = yield* content.value(field);
       if (value.kind === 'missing') continue;
       out.string(name);
-      if ('text' in value) out.span(value.text);
+      const attribute = this.#excerpts?.attributeOf(field.attribute, null);
+      if (attribute && 'text' in value) yield* this.#excerpt(document, attribute, value.text);
+      else if ('text' in value) out.span(value.text);
       else out.null();
       count++;
     }
     return count;
   }
 
-  *#wholeDocument({ source }: DocumentFields): Job<number> {
+  *#wholeDocument({ source }: DocumentFields, document: number): Job<number> {
     const out = this.#out;
     const { index, meter } = this.#search;
     if (index.definition.keyType === 'JSON') {
@@ -128,7 +143,9 @@ class ResultWriter {
     for (const [name, value] of source.fields()) {
       if (this.#fields.size === 0 || !this.#fields.has(latin1(viewOf(name)))) {
         out.span(name);
-        out.span(value);
+        const attribute = this.#excerpts?.attributeOf(null, latin1(viewOf(name)));
+        if (attribute) yield* this.#excerpt(document, attribute, value);
+        else out.span(value);
         count++;
       }
       if (meter.isDueAfter(2 + (name.bytes >>> 3))) yield;
@@ -137,34 +154,23 @@ class ResultWriter {
   }
 }
 
-function* answer(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const request = yield* readRequest(args, new SearchMeter(keys));
-  const search = yield* prepareSearch(args, keys, request.query);
+export function* answerSearch(
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  options: QueryOptions,
+): Job {
+  const request = yield* readRequest(args, new SearchMeter(keys), options);
+  const search = yield* prepareSearch(args, keys, options);
   const sorting = sortingOf(search, request);
   const fields = yield* namedFields(search, request);
   const { offset, count, withScores } = request;
   const { total, results } = yield* rank(search, sorting, count && offset + count, withScores);
-  yield* new ResultWriter(search, request, fields, out).write(total, results.slice(offset));
+  const page = results.slice(offset);
+  options.profile?.stages.push(
+    { type: 'Index', count: total },
+    { type: 'Sorter', count: results.length },
+    { type: 'Loader', count: request.hasContent ? page.length : 0 },
+  );
+  yield* new ResultWriter(search, request, fields, out).write(total, page);
 }
-
-function* search(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const { mark } = out;
-  const refusal = yield* orRefusal(answer(args, keys, out));
-  if (typeof refusal !== 'string') return;
-  out.cut(mark);
-  out.error(refusal);
-}
-
-const OPTIONS =
-  '[NOCONTENT] [RETURN count field [field ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] ' +
-  '[WITHSCORES] [WITHSORTKEYS] [SCORER scorer] [VERBATIM] [NOSTOPWORDS] [SLOP slop] [INORDER] ' +
-  '[INFIELDS count field [field ...]] [INKEYS count name [name ...]] [FILTER field min max] ' +
-  '[GEOFILTER field longitude latitude radius unit] [TIMEOUT milliseconds] ' +
-  '[PARAMS count name value [name value ...]] [DIALECT dialect]';
-
-// biome-ignore format: a table
-export const QUERY_COMMANDS = commands('search', SINCE.search, [
-  [`FT.SEARCH index query ${OPTIONS}`, -3, READS_INDEX, NO_KEY, search,
-    'Returns the documents of an index that match a query, by words, tags, numbers, places and vectors',
-    { ...BY_INDEX, isPostponable: true }],
-]);

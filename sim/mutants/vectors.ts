@@ -1,4 +1,4 @@
-/** Bugs of vector search. */
+/** Bugs of searches that read one moment while writes go on. */
 import { mutantsOf } from './mutant.ts';
 
 export const VECTOR_MUTANTS = mutantsOf('cluster', [
@@ -6,12 +6,12 @@ export const VECTOR_MUTANTS = mutantsOf('cluster', [
     id: 'VECTOR1',
     tier: 'directed',
     violates: ['LIN'],
-    note: 'a row keeps its stamp when it is written, so a postponed search uses an old distance',
+    note: 'a postponed search measures the newer vectors of the documents that have changed',
     edits: [
       {
-        file: 'src/core/features/search/index/vectors/column.ts',
-        find: 'this.stamps[row] = this.#stamp;',
-        replace: 'this.stamps[row] ||= this.#stamp;',
+        file: 'src/core/features/search/moments/moment.ts',
+        find: '    this.changed.add(document);',
+        replace: '',
       },
     ],
   },

@@ -62,8 +62,12 @@ export function applyCommitted(node: NodeState): void {
   node.mustStoresRest = false;
   if (isResting || node.failure !== null || !hasStoreWork(node)) return;
   const since = isApplying ? readStopwatch(node) : 0;
-  if (pausedJob !== null) resumeJob(node, pausedJob);
-  else {
+  const { stages } = node.connections;
+  if (pausedJob !== null) {
+    stages.resumedAt = stages.turnAt;
+    resumeJob(node, pausedJob);
+  } else {
+    stages.begunAt = stages.turnAt;
     const first = node.firstGroup;
     for (let n = 0; n < groups.length; n++) runJobs(node, groups[(first + n) % groups.length]!);
     if (storeBudget.isSpent) node.firstGroup = (first + 1) % groups.length;

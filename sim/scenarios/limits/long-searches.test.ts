@@ -1,4 +1,4 @@
-/** Vector searches that take many turns (ADR 0121). */
+/** Searches that take many turns (ADR 0121). */
 
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
@@ -16,7 +16,7 @@ const DIMENSIONS = 512;
 const VECTORS = 200;
 const TURN_NS = 1_000_000;
 /** A search has about 35 slices. */
-const KNOBS = { turnWorkMax: 3_000 };
+const KNOBS = { turnWorkMax: 12_000, preimageBytesMax: 1_000_000 };
 
 const vectorAt = (place: number): Uint8Array => new Uint8Array(DIMENSIONS).fill(place, 0, 1);
 const hset = (key: string, place: number): Word[] => ['HSET', key, 'v', vectorAt(place)];
@@ -52,20 +52,54 @@ function beginSearch(scenario: Scenario, id: number, ...later: Word[][]): Script
 const foundBy = (client: ScriptedRedisClient): string => shown(client.read(1)[0]!);
 
 test.each(['leader', 'follower'] as const)(
-  'writes go on during a search at the %s, which sees those that precede its end',
+  'writes go on during a search at the %s, which sees none of them',
   (place) => {
     const scenario = start();
     const id = scenario[place]()!;
     const writer = new ScriptedRedisClient(scenario, id);
     const searcher = beginSearch(scenario, id);
     scenario.pass(10);
-    // The first row has been measured by now.
     expect(writer.ask(hset('near', 200), hset('k7', 50))).toEqual([':0\r\n', ':0\r\n']);
     expect(queued(scenario, id)).toHaveLength(1);
-    expect(foundBy(searcher)).toBe('1 k7');
+    expect(foundBy(searcher)).toBe('1 near');
     scenario.finish();
   },
 );
+
+test.each([
+  ['a search', [nearestTo(0)]],
+  ['a search behind a write of its connection', [hset('other', 90), nearestTo(0)]],
+  ['a transaction of searches', ['MULTI', ...new Array(8).fill(nearestTo(0)), 'EXEC']],
+])('a follower finishes %s, however long that takes', (_, commands) => {
+  const scenario = start();
+  const [leader, follower] = [scenario.leader()!, scenario.follower()];
+  const client = new ScriptedRedisClient(scenario, follower);
+  const { call } = scenario.replica(leader)!.store.scratch.transaction;
+  const { reads } = call;
+  const { now, config } = scenario.state(follower);
+  client.send(commands);
+  expect(shown(client.read(commands.length).at(-1)!)).toContain('1 near');
+  expect(scenario.state(follower).now - now).toBeGreaterThan(2 * config.heartbeatMs);
+  // The leader begins a search that follows a forwarded write, and does one slice of it.
+  expect(call.reads - reads).toBeLessThanOrEqual(commands.length === 2 ? 1 : 0);
+  for (const read of searchOf(scenario.replica(leader)!.store).postponed.kept)
+    expect(read.isRepeated).toBe(false);
+});
+
+test.each([
+  ['a search', [nearestTo(0)]],
+  ['a transaction that searches', ['MULTI', nearestTo(0), nearestTo(0), 'EXEC']],
+  [
+    'a transaction that writes',
+    ['MULTI', ...Array.from({ length: 40 }, (_, n) => hset(`k${n}`, 9)), 'EXEC'],
+  ],
+])('the slow log blames the own work of %s', (_, commands) => {
+  const scenario = start(1);
+  const client = new ScriptedRedisClient(scenario, 1);
+  client.ask('SLOWLOG RESET');
+  client.ask(...commands);
+  expect(client.ask('SLOWLOG GET 1')[0]).toContain('stage=apply');
+});
 
 test('a search sees the earlier writes of its pipeline, and none of the later ones', () => {
   const scenario = start();
@@ -93,7 +127,7 @@ test('a node without the group forwards the attempts, and its writes go between 
   const searcher = beginSearch(cluster.scenario, cluster.outsider);
   expect(writer.ask(hset('k7', 5))).toEqual([':0\r\n']);
   expect(queued(cluster.scenario, cluster.outsider)).toHaveLength(1);
-  expect(foundBy(searcher)).toBe('1 k7');
+  expect(foundBy(searcher)).toBe('1 near');
 });
 
 test('searches that wait for their turn do not slow the pipeline of another client', () => {
@@ -125,14 +159,14 @@ test("a follower's search outlasts its leader", () => {
   expect(foundBy(client)).toBe('1 near');
 });
 
-test('a search ends even if its store always loses the scan', () => {
+test('a search ends even if its store always loses its moment', () => {
   const scenario = start(1);
   const client = beginSearch(scenario, 1);
   const [read] = queued(scenario, 1);
-  const { postponed } = searchOf(scenario.replica(1)!.store).vectors;
+  const { postponed } = searchOf(scenario.replica(1)!.store);
   scenario.until(
     () => {
-      postponed.clear();
+      postponed.followIndexes([]);
       return queued(scenario, 1).length === 0;
     },
     { stepUs: 100 },

@@ -137,15 +137,17 @@ export class ReadCursor implements Paused {
   }
 
   #resume(state: StoreState, lane: ResultLane): boolean {
-    resumeTransaction(state, lane);
+    const { postponed } = state.hooks;
+    if (postponed === null || postponed.running === null) resumeTransaction(state, lane);
+    else postponed.resume(lane);
     return this.#hasEnded(state, lane);
   }
 
   #hasEnded({ scratch, budget, hooks }: StoreState, lane: ResultLane): boolean {
-    this.#isInRead = scratch.transaction.progress.phase !== PHASE.IDLE;
+    const isInAttempt = hooks.postponed !== null && hooks.postponed.running !== null;
+    this.#isInRead = isInAttempt || scratch.transaction.progress.phase !== PHASE.IDLE;
     if (this.#isInRead) return false;
     budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
-    if (hooks.postponed !== null && hooks.postponed.running !== null) hooks.postponed.end(lane);
     return true;
   }
 }
@@ -200,8 +202,7 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
     runRequest(state, bytes, read, lane);
   } else if (mayPostpone(read) && hasCapability(state, SINCE.search)) {
     releaseKey(state);
-    const mustRun = state.hooks.postponed?.begin(bytes, read, state.budget, lane) ?? true;
-    if (mustRun) runRequest(state, bytes, read, lane);
+    state.hooks.postponed!.attempt(bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   }

@@ -278,8 +278,8 @@ const DEFAULT_TRAITS = {
   /** It reads only a part of a value: words 2 and 3, if it has them, are the first and last byte. */
   readsRange: false,
   /**
-   * With READS, and SPANS_KEYS or SLOW: it may search vectors. Sent alone, it may be postponed, and then
-   * runs again (ADR 0121).
+   * With READS, and SPANS_KEYS or SLOW: it searches an index. Sent alone, it reads one moment in slices, and
+   * other requests run between them (ADR 0121).
    */
   isPostponable: false,
   /** Finds the cursor that its words ask for. A Redis client's node then hands out the reply in pages. */

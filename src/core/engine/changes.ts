@@ -287,13 +287,15 @@ export function endSession(state: StoreState, session: Session): void {
 }
 
 function savePreimage(state: StoreState): void {
+  state.hooks.recordChanging?.(state, state.table);
   if (state.snapshot !== null) state.budget.spent += 2 * saveLocated(state, state.table);
 }
 
 /** The same for a key that may not be the located one. */
 export function savePreimageOf(state: StoreState, table: Table, key: HashedKey): void {
-  if (state.snapshot === null) return;
+  if (state.snapshot === null && state.hooks.recordChanging === null) return;
   table.locateHashed(key);
+  state.hooks.recordChanging?.(state, table);
   state.budget.spent += 2 * saveLocated(state, table);
 }
 

@@ -17,6 +17,7 @@ import type { SettingChange } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import type { Roles } from './roles.ts';
 import type { StoreState } from './state.ts';
+import type { Table } from './table/table.ts';
 
 /** What the engine knows of a feature. A data type needs none of it. */
 export interface StoreFeature {
@@ -42,6 +43,10 @@ export interface Events {
   keyAdded: Event;
   /** The record that the selected table located last is about to go. */
   keyRemoving: Event;
+  /** The record that this table located last is about to change or go. It is no page. */
+  recordChanging: Event<[table: Table]>;
+  /** The page or blob at this address is about to change or go. */
+  pageChanging: Event<[address: number]>;
   /** The selected table is about to be replaced by an empty one. */
   tableFlushing: Event;
   /** A request has flushed this database in its draft. Null: it has flushed all databases. */
@@ -87,6 +92,8 @@ export function joinHooks(offers: readonly Offer[]): Hooks {
   return {
     keyAdded: inOrder(all('keyAdded')),
     keyRemoving: inOrder(all('keyRemoving')),
+    recordChanging: inOrder(all('recordChanging')),
+    pageChanging: inOrder(all('pageChanging')),
     tableFlushing: inOrder(all('tableFlushing')),
     flushDrafted: inOrder(all('flushDrafted')),
     catalogChanged: inOrder(all('catalogChanged')),

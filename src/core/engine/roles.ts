@@ -1,6 +1,5 @@
 /** The hooks that answer the engine, so that only one feature can offer each (hooks.ts). */
 
-import type { Budget } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import type { CommandView } from '../command.ts';
 import type { Command } from '../commands/row.ts';
@@ -123,9 +122,11 @@ export interface Pops {
 
 /** Reads that their node sends again and again, so that other work can run between their slices. */
 export interface Postponed {
-  /** Not null: `end` must follow the result of the running read. */
+  /** Not null: the attempt has paused, and `resume` goes on with it. */
   readonly running: object | null;
-  /** Begins an attempt. True: the command must run now. False: the attempt's result is pushed. */
-  begin(bytes: Uint8Array, view: CommandView, budget: Budget, lane: ResultLane): boolean;
-  end(lane: ResultLane): void;
+  /** Runs an attempt. Unless it pauses, its result is pushed. */
+  attempt(bytes: Uint8Array, view: CommandView, lane: ResultLane): void;
+  resume(lane: ResultLane): void;
+  /** Whether the store has begun the read with this label, and can continue it. */
+  has(label: Uint8Array): boolean;
 }

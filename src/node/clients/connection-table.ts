@@ -334,6 +334,12 @@ export class Connections {
     if ((slots.tag[at]! & TAG.TRACED) !== 0) slots.trace[at]!.sentAt = this.#writer.micros;
   }
 
+  /** The first slice of a long search has run. */
+  markPostponed({ slots }: Connection, slot: number): void {
+    const at = slots.at(slot);
+    if ((slots.tag[at]! & TAG.TRACED) !== 0) slots.trace[at]!.postponedAt = this.stages.turnAt;
+  }
+
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
     const connection = this.find(id);
     if (connection?.slots.complete(slot, lane, row) !== true) return;

@@ -4,7 +4,8 @@
  *   forward   from forwarding it until the leader's answer
  *   read      a read on the leader, until a quorum has confirmed the leadership
  *
- * `replicate` here leaves out the time of `fsync`. All times are microseconds.
+ * `replicate` here leaves out the time of `fsync`. `apply` includes all turns of a job that has paused, and all
+ * slices of a search. All times are microseconds.
  */
 import type { Trace } from '../../core/protocol/resp/activity/slow-log.ts';
 
@@ -16,6 +17,9 @@ export class SlowStages {
   turnAt = 0;
   /** The last reading of the stopwatch in this turn. */
   now = 0;
+  /** The last turn in which the stores began jobs, and the last in which they resumed one of those. */
+  begunAt = -1;
+  resumedAt = -1;
   /** The last turn that applied an entry which this node had proposed. */
   committedAt = -1;
   readonly #appendedAt = new Float64Array(APPENDS_KEPT);
@@ -30,16 +34,17 @@ export class SlowStages {
   }
 
   /** Names the slowest stage of a request that is answered in this turn. */
-  slowest({ arrivedAt, sentAt }: Trace, isAnsweredRead: boolean): string {
-    const { turnAt } = this;
-    const stages: [stage: string, micros: number][] = [['apply', this.now - turnAt]];
-    if (sentAt < 0) stages.push([isAnsweredRead ? 'read' : 'queue', turnAt - arrivedAt]);
+  slowest({ arrivedAt, sentAt, postponedAt }: Trace, isAnsweredRead: boolean): string {
+    const jobAt = this.resumedAt === this.turnAt ? this.begunAt : this.turnAt;
+    const appliedAt = postponedAt < 0 ? Math.max(jobAt, arrivedAt) : postponedAt;
+    const stages: [stage: string, micros: number][] = [['apply', this.now - appliedAt]];
+    if (sentAt < 0) stages.push([isAnsweredRead ? 'read' : 'queue', appliedAt - arrivedAt]);
     else {
       const append = this.#appendedAt.indexOf(sentAt);
-      const isOurs = this.committedAt === turnAt;
+      const isOurs = this.committedAt === appliedAt;
       const fsync = isOurs && append >= 0 ? this.#fsyncMicros[append]! : 0;
-      stages.push(['queue', sentAt - arrivedAt], ['fsync', fsync]);
-      stages.push([isOurs ? 'replicate' : 'forward', turnAt - sentAt - fsync]);
+      stages.push(['queue', Math.min(sentAt, appliedAt) - arrivedAt], ['fsync', fsync]);
+      stages.push([isOurs ? 'replicate' : 'forward', appliedAt - sentAt - fsync]);
     }
     return stages.reduce((worst, stage) => (stage[1] > worst[1] ? stage : worst))[0];
   }

@@ -37,7 +37,8 @@ const REST_TIMEOUTS = 4;
 
 interface HeldBatch {
   readonly round: number;
-  readonly since: number;
+  /** When it began to wait. It is infinite once the batch runs, however long that takes. */
+  since: number;
   readonly reads: ReadRows;
   /** From the leader's answer. 0: there is none yet. */
   index: number;
@@ -212,6 +213,8 @@ export function runFollowerReads(node: ForwardingView, group: Group): void {
   const lane = node.storeOut.reads;
   const first = lane.count;
   const times = { stampNow: stamp, logTime: 0, term: 0, sentAt: stamp };
+  const begunAt = node.now;
+  batch.since = Number.POSITIVE_INFINITY;
   runJob(node, group, { kind: 'read', batch: reads.batch, times }, () => {
     // The batch may have been recalled while its job was paused.
     if (held.batches[0] !== batch) return;
@@ -225,6 +228,8 @@ export function runFollowerReads(node: ForwardingView, group: Group): void {
       node.counters.followerReads++;
     }
     held.batches.shift();
+    // The others have waited for this replica's own work, which is no reason to give them to the leader.
+    if (node.now > begunAt) for (const later of held.batches) later.since = node.now;
     held.bytes -= reads.batch.used;
     held.batched.recycle(reads);
   });

@@ -1,15 +1,16 @@
 /**
- * Sends a long search again and again, until its store has a result (ADR 0121). Each attempt is an
- * ordinary read that does one slice of the work, so other requests run between two of them.
+ * Sends a long search again and again, until its store has a result (ADR 0121). Each attempt does one
+ * slice of the work, so other requests run between two of them.
  *
  * 1. The first attempt goes at once. A short search needs no other.
  * 2. Postponed reads wait in one queue, and only the first few are sent again, at most one in a turn.
- *    So the work that they add to a turn is bounded, and so are the scans that stores keep for them.
- *    While other input waits to be parsed, most turns have no attempt.
+ *    So the work that they add to a turn is bounded, and so are the moments that stores keep for them.
  * 3. The read's connection sends nothing meanwhile, because the estimate of such a command fills its
  *    limit. So a later attempt cannot see a later write of that connection.
- * 4. A store may lose a scan, and another node may take an attempt. The command then runs again. If that
+ * 4. A store may lose a read, and another node may take an attempt. The command then begins again. If that
  *    happens too often, the last attempt runs in one piece.
+ * 5. If this node's replica has begun the read, that was at a confirmed moment. So the other attempts run
+ *    there like stale reads, without a round trip. Otherwise an attempt is an ordinary read.
  */
 
 import { putU32 } from '../../base/bytes.ts';
@@ -25,19 +26,19 @@ import {
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import { isClosing } from '../common.ts';
+import { isClosing, wake } from '../common.ts';
 import type { Requester } from '../requester.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
-import type { Route } from '../route.ts';
+import { type Route, servingReplica } from '../route.ts';
 import type { RoutingView } from './view.ts';
 
 /** So many reads of the queue take turns. */
-export const REPEATED_READS_MAX = 2;
-/** While input waits, so many turns pass between two attempts. */
-const YIELDED_TURNS = 7;
-/** Rule 4 applies once the command has run so often. */
+export const REPEATED_READS_MAX = 4;
+/** Rule 4 applies once the command has begun so often. */
 export const RUNS_MAX = 8;
+
+const NONE = new Uint8Array(0);
 
 interface Read {
   readonly connection: Connection;
@@ -45,7 +46,7 @@ interface Read {
   readonly route: Route;
   readonly label: Uint8Array;
   readonly payload: Uint8Array;
-  /** How often its command has run and was postponed. */
+  /** How often its command has begun and was postponed. */
   runs: number;
   isQueued: boolean;
   isSent: boolean;
@@ -61,7 +62,6 @@ export class PostponedReads {
   #bytes = 0;
   #labels = 0;
   #attempts = 0;
-  #yieldedTurns = 0;
 
   /** The first attempt of a client's lone READ_COMMANDS. */
   begin(
@@ -89,20 +89,25 @@ export class PostponedReads {
     return this.#attempt(node, read);
   }
 
-  /** Two reads with one label would only waste each other's work. */
-  #newLabel({ config }: RoutingView): Uint8Array {
+  /** No label may come again, even after a restart, or a read could get the moment of an earlier one. */
+  #newLabel({ config, nonce }: RoutingView): Uint8Array {
     const label = new Uint8Array(LABEL_BYTES);
     this.#labels = (this.#labels + 1) >>> 0;
     putU32(label, 0, config.id);
     putU32(label, 4, this.#labels);
+    putU32(label, 8, nonce);
     return label;
   }
 
-  #attempt(node: RoutingView, read: Read): RoutedRequest {
+  #attempt(node: RoutingView, read: Read, onlyContinues = false): RoutedRequest {
     const operation = OPERATION.READ_COMMANDS;
     const flags = COMMAND_FLAG.MAY_POSTPONE | (read.isQueued ? COMMAND_FLAG.REPEATED : 0);
-    const marks = read.runs < RUNS_MAX ? { flags, key: read.label } : {};
-    const source = encodeCommand({ operation, value: read.payload, ...marks });
+    const marks = onlyContinues || read.runs < RUNS_MAX ? { flags, key: read.label } : {};
+    const source = encodeCommand({
+      operation,
+      value: onlyContinues ? NONE : read.payload,
+      ...marks,
+    });
     const requester = new Attempt(read, (hasRun) => this.#postpone(node, read, hasRun));
     read.isSent = true;
     return { requester, slot: read.slot, operation, source, at: 0, bytes: source.length };
@@ -117,6 +122,7 @@ export class PostponedReads {
       return;
     }
     read.isQueued = true;
+    node.connections.markPostponed(read.connection, read.slot);
     this.#bytes += read.payload.length;
     this.queue.push(read);
   }
@@ -137,12 +143,22 @@ export class PostponedReads {
     intake.postponedWork = queue.length * node.config.limits.openWorkMax;
     const unsent = queue.slice(0, REPEATED_READS_MAX).filter(({ isSent }) => !isSent);
     const [read] = unsent.sort((left, right) => left.attempt - right.attempt);
-    if (read === undefined || (intake.hasQueue && this.#yieldedTurns++ < YIELDED_TURNS)) return;
-    this.#yieldedTurns = 0;
+    if (read === undefined) return;
     read.attempt = ++this.#attempts;
-    if (node.phase === 'serving' && !isClosing(node.stopping)) {
-      send(node, read.route, read.connection, this.#attempt(node, read));
-    } else refuseOne(node, read.connection.requester, read.slot, 'UNAVAILABLE');
+    const { connection, route, slot } = read;
+    const group = servingReplica(route);
+    if (node.phase !== 'serving' || isClosing(node.stopping)) {
+      refuseOne(node, connection.requester, slot, 'UNAVAILABLE');
+    } else if (group?.rebuild === null && group.store.hooks.postponed!.has(read.label)) {
+      const { requester, source, bytes } = this.#attempt(node, read, true);
+      wake(node, group);
+      group.batch.staleReads.append(source, 0, bytes, 0);
+      group.batch.staleReads.rows.push(requester, slot);
+    } else {
+      // A follower begins the search itself, even if the connection's short reads go to the leader.
+      connection.forwardsUntil = 0;
+      send(node, route, connection, this.#attempt(node, read));
+    }
   }
 
   /** Drops ended reads near the front of the queue. Those further back go when they come to the front. */

@@ -317,6 +317,7 @@ export class Pages {
     const words = blocks.viewAt(address);
     const at = (address & blocks.unitMask) * UNIT_BYTES;
     this.#isChanged = true;
+    this.#state.hooks.pageChanging?.(this.#state, address);
     const isOpen = recordRevision(words, at) === this.#state.appliedIndex + 1;
     if (!isOpen) this.#openFirst(address, at);
     return isOpen && words.getInt32(at + CRC_AT, true) === this.#request;
@@ -404,6 +405,7 @@ export class Pages {
     const table = this.#table();
     const { blocks } = this.slab;
     assert(this.#locate(id), 'internal', 'freed a page that does not exist');
+    this.#state.hooks.pageChanging?.(this.#state, table.address);
     const revision = recordRevision(blocks.viewAt(table.address), blocks.offsetAt(table.address));
     const isOpen = isPage && revision === this.#state.appliedIndex + 1;
     if (isOpen) table.joinDigest(table.address, id);

@@ -14,9 +14,8 @@ export const RUN = {
   TOO_LARGE: 2,
   OUT_OF_FUEL: 3,
   OUT_OF_MEMORY: 4,
-  POSTPONED: 5,
   /** A step with the flag REQUIRED has failed. */
-  FAILED: 6,
+  FAILED: 5,
 } as const;
 
 export class Progress {

@@ -130,7 +130,6 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   else if (run === RUN.FAILED) lane.push(rows.status, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
-  else if (run === RUN.POSTPONED) lane.push(STATUS.POSTPONED, 1, NONE, 0, 0);
   else if (progress.mustNotGrow && needsDiskSpace(draft))
     lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
   else if (exceedsQuota(state, draft)) {

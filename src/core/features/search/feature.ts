@@ -10,13 +10,17 @@ export const SEARCH_FEATURE: Feature = {
   holdings: [SEARCH_DECLARATIONS],
   hooks(state) {
     const search = searchOf(state);
-    const { vectors } = search;
+    const { vectors, postponed } = search;
     return {
       loaded: () => search.load(),
-      postponed: vectors.postponed,
+      postponed,
+      ...postponed.hooks,
       ...((search.isUsed || search.request !== null) && { derived: search }),
       ...(search.isUsed && {
-        background: (_, budget) => vectors.doBackground(search.catalog.indexes, budget),
+        background(_, budget) {
+          postponed.forgetIdle();
+          vectors.doBackground(search.catalog.indexes, budget);
+        },
       }),
       ...(search.isBusy && { endEntry: doSearchWork }),
     };

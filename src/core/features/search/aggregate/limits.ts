@@ -3,6 +3,7 @@ import { WORK } from '../../../budget/budget.ts';
 import type { Meter, RequestMeter } from '../../../budget/meter.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import { noteHeld } from '../moments/moment.ts';
 import { SEARCH_STEPS_MAX, shown as shortened } from '../query/limits.ts';
 
 export const WORDS_MAX = 8192;
@@ -74,6 +75,7 @@ export class AggregateMeter implements Meter {
   /** Counts memory that a step keeps. A negative number gives it back. */
   hold(bytes: number): void {
     this.#heldBytes += bytes;
+    noteHeld(this.keys as KeySpace, bytes);
     if (this.#heldBytes > HELD_BYTES_MAX) {
       refuse(
         'ERR the aggregation needs over 64 MiB for its groups and sorted rows. ' +

@@ -5,6 +5,7 @@
  * it changes no page (overlay.ts). So a follower that replays a script without its reads gets the same tree.
  */
 
+import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import { TYPE } from '../../../commands/collection.ts';
@@ -26,6 +27,7 @@ import {
   writeSearchCatalog,
 } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
+import { momentOf } from '../moments/moment.ts';
 import { analyze } from './analysis.ts';
 import { nameIn } from './cells.ts';
 import { IndexReader } from './index-reader.ts';
@@ -69,7 +71,7 @@ export class DraftSearch {
 
   constructor(search: SearchIndexes, draft: Draft) {
     this.#search = search;
-    this.#state = search.state;
+    this.#state = draft.store;
     this.#draft = draft;
     this.catalog = search.catalog;
   }
@@ -109,9 +111,12 @@ export class DraftSearch {
 
   /** A number is the `builtShare` of an index whose build is too far from its end. */
   *open(definition: Definition): Job<IndexReader | number> {
+    const moment = momentOf(this.#state);
+    assert(!moment?.definition, 'internal', 'a search opens an index after its moment has passed');
     const overlay = new Overlay(this.#search, this.#draft, definition);
     if (!(yield* overlay.addUnbuilt())) return overlay.builtShare;
     yield* overlay.addChanges();
+    if (moment !== null) moment.definition = definition;
     return new IndexReader(this.#search, this.#draft, overlay);
   }
 

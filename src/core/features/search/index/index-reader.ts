@@ -18,6 +18,7 @@ import {
   type Source,
   type Vectors,
 } from '../definitions/reader.ts';
+import { momentOf } from '../moments/moment.ts';
 import {
   AFTER_DOCUMENTS,
   type DocumentCell,
@@ -37,6 +38,7 @@ import type { SearchIndexes } from './search-indexes.ts';
 
 /** The work of making a draft with its buffer. */
 const DRAFT_WORK = 32 * WORK.KEY;
+const NO_DOCUMENTS: ReadonlySet<number> = new Set();
 
 export class IndexReader {
   readonly definition: Definition;
@@ -45,6 +47,8 @@ export class IndexReader {
   readonly totalLength: number;
   /** The stored documents that the reader leaves out. Their keys have changed or expired. */
   readonly hidden: ReadonlySet<number>;
+  /** The documents that have changed since the reader's moment. The node's own copies do not hold for them. */
+  readonly changed: ReadonlySet<number>;
   /** The vectors of the documents from FIRST_UNSTORED on, in their order. */
   readonly unstoredVectors: readonly Vectors[];
   /** True if nothing is hidden, which is the usual case. */
@@ -63,7 +67,8 @@ export class IndexReader {
 
   constructor(search: SearchIndexes, draft: Draft, overlay: Overlay) {
     this.#search = search;
-    this.#state = search.state;
+    this.#state = draft.store;
+    this.changed = momentOf(draft.store)?.changed ?? NO_DOCUMENTS;
     this.#draft = draft;
     this.#overlay = overlay;
     this.definition = overlay.definition;
@@ -143,7 +148,8 @@ export class IndexReader {
 
   /** The same as that field of `document`, at almost no cost. */
   lengthOf(document: number, kind: Length): number {
-    if (document >= FIRST_UNSTORED) return this.document(document)[kind];
+    const isChanged = this.changed.size > 0 && this.changed.has(document);
+    if (document >= FIRST_UNSTORED || isChanged) return this.document(document)[kind];
     this.#lengths ??= this.#search.lengthsOf(this.definition);
     this.#lengthsTree ??= new IndexTree(this.#state);
     return this.#lengths.of(document, kind, this.#lengthsTree);
@@ -158,11 +164,16 @@ export class IndexReader {
     return stored === null ? null : documentIn(stored);
   }
 
-  /** The key joins the request's draft, and counts towards its limit on work. */
+  /**
+   * The key joins the request's draft, and counts towards its limit on work. A moment would hold a copy of
+   * each such key, so there the content is valid only until the next call.
+   */
   source(document: number): Source {
-    const key = findKey(this.#draft, this.keyOf(document));
+    const isShortLived = momentOf(this.#state) !== null && document < FIRST_UNSTORED;
+    const draft = isShortLived ? this.#emptyDraft() : this.#draft;
+    const key = findKey(draft, this.keyOf(document));
     this.#draft.countLookup(key);
-    return this.#sourceOf(this.#draft, key);
+    return this.#sourceOf(draft, key);
   }
 
   /** The same content, for any number of documents. It is valid until the next call, and is no use of the key. */

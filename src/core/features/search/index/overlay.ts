@@ -70,7 +70,7 @@ export class Overlay implements Meter {
   #work = 0;
 
   constructor(search: SearchIndexes, draft: Draft, definition: Definition) {
-    const { state } = search;
+    const state = draft.store;
     this.#state = state;
     this.#draft = draft;
     this.definition = definition;

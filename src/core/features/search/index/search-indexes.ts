@@ -6,7 +6,7 @@
  * 2. A request updates the tree before its commit (draft-search.ts), so the quota can refuse both.
  * 3. Outside a request's draft, a key can be removed, become a string, or lose expired fields. Those places
  *    cannot pause, so they only note the key. `catchUp` follows before the next command or read, and can pause.
- * 4. Between entries, the public fields except `meanWork`, `vectors` and `lengths` repeat replicated state. `load` reads them again.
+ * 4. Between entries, the public fields except `meanWork`, `vectors`, `lengths` and `postponed` repeat replicated state. `load` reads them again.
  */
 
 import { WORK } from '../../../budget/budget.ts';
@@ -32,6 +32,8 @@ import {
   type SearchCatalog,
 } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
+import { momentOf } from '../moments/moment.ts';
+import { PostponedReads } from '../moments/postponed-reads.ts';
 import { nameIn } from './cells.ts';
 import { changedName, DraftSearch } from './draft-search.ts';
 import { IndexTree } from './index-tree.ts';
@@ -67,6 +69,8 @@ export class SearchIndexes implements Derived, Meter {
   readonly vectors: VectorStore;
   /** This node's copies of the documents' lengths, for the indexes that a search has scored. */
   readonly lengths = new Map<Definition, Lengths>();
+  /** The long searches that this replica has begun. */
+  readonly postponed: PostponedReads;
   /** Null: the running request has not used the indexes. */
   request: DraftSearch | null = null;
   readonly state: StoreState;
@@ -77,6 +81,7 @@ export class SearchIndexes implements Derived, Meter {
   constructor(state: StoreState) {
     this.state = state;
     this.vectors = new VectorStore(state);
+    this.postponed = new PostponedReads(state);
   }
 
   /** As a meter, it counts only for the turn's budget. */
@@ -235,7 +240,10 @@ export class SearchIndexes implements Derived, Meter {
   }
 
   #use(catalog: SearchCatalog): void {
-    if (catalog !== this.catalog) this.lengths.clear();
+    if (catalog !== this.catalog) {
+      this.lengths.clear();
+      this.postponed.followIndexes(catalog.indexes);
+    }
     const { isUsed, isBusy } = this;
     this.catalog = catalog;
     this.isUsed = !isEmptyCatalog(catalog);
@@ -250,4 +258,10 @@ export class SearchIndexes implements Derived, Meter {
 export const searchOf = featureState((state) => new SearchIndexes(state));
 
 /** The indexes as the running command sees them. */
-export const searchSpaceOf = (keys: KeySpace): DraftSearch => searchOf(storeOf(keys)).ofRequest();
+export function searchSpaceOf(keys: KeySpace): DraftSearch {
+  const state = storeOf(keys);
+  const moment = momentOf(state);
+  if (moment === null) return searchOf(state).ofRequest();
+  moment.space ??= new DraftSearch(searchOf(state), state.scratch.transaction.draft);
+  return moment.space;
+}

@@ -68,15 +68,17 @@ export class IndexUpdate implements Meter {
   work = 0;
   readonly #budget: Budget;
   readonly #lengths: ReadonlyMap<Definition, Lengths>;
+  readonly #postponed: SearchIndexes['postponed'];
   readonly #treeBytesBefore: number;
   readonly #totals = new Map<Definition, Totals>();
   #addedVectorBytes = 0;
 
-  constructor({ state, lengths }: SearchIndexes, catalog: SearchCatalog) {
+  constructor({ state, lengths, postponed }: SearchIndexes, catalog: SearchCatalog) {
     this.catalog = catalog;
     this.tree = new IndexTree(state);
     this.#budget = state.budget;
     this.#lengths = lengths;
+    this.#postponed = postponed;
     this.#treeBytesBefore = this.tree.quotaBytes;
   }
 
@@ -148,6 +150,7 @@ export class IndexUpdate implements Meter {
       tree.put(head + KIND.DOCUMENT + number, documentValue(key, analysis, analysis.terms.keys()));
     }
     this.#lengths.get(definition)?.forget(document);
+    this.#postponed.noteDocument(definition, document);
     this.#count(definition, document, old ?? NO_SIZES, analysis);
   }
 

@@ -3,6 +3,7 @@ import { WORK } from '../../../budget/budget.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import { noteHeld } from '../moments/moment.ts';
 import { SEARCH_BYTES_MAX, SEARCH_STEPS_MAX } from './limits.ts';
 
 /** The steps of a search in the index's tree. */
@@ -38,6 +39,7 @@ export class SearchMeter implements Meter {
   /** Counts memory that the search keeps. A negative number gives it back. */
   hold(bytes: number): void {
     this.#heldBytes += bytes;
+    noteHeld(this.keys, bytes);
     if (this.#heldBytes > SEARCH_BYTES_MAX) {
       refuse(
         `ERR The search needs more than ${SEARCH_BYTES_MAX / 2 ** 20} MiB of memory. ` +

@@ -51,10 +51,6 @@ const HEAP_WORK = 2 * WORK.CELL;
 const ENTRY_BYTES = 64;
 const NEIGHBOUR_BYTES = 96;
 
-/**
- * The store may drop a lone read at any of its yields, and run the command again later. So the caller
- * must write no reply before this has returned.
- */
 export function* findNearest(
   meter: SearchMeter,
   index: IndexReader,
@@ -65,7 +61,7 @@ export function* findNearest(
   const { keys } = meter;
   const stored = yield* searchOf(storeOf(keys)).vectors.measure(keys, index, attribute, query);
   const unstored = yield* measureUnstored(keys, index, attribute, query);
-  const selection = new Selection(meter, index, [stored, unstored], query.count);
+  const selection = new Selection(meter, index, [...stored, unstored], query.count);
   // Few documents are usually left out, so the first round is usually the only one.
   let above = Number.NaN;
   for (let wanted = query.count; !selection.isFull; wanted *= 4) {

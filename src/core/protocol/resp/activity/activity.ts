@@ -93,6 +93,7 @@ export class Activity {
     trace.excerpt.keep(command.word ?? null, args, firstSecret(command, args));
     trace.arrivedAt = this.#micros;
     trace.sentAt = -1;
+    trace.postponedAt = -1;
     return trace;
   }
 

@@ -12,6 +12,8 @@ export interface Trace {
   arrivedAt: number;
   /** When it was proposed or forwarded. -1: it was not. */
   sentAt: number;
+  /** When the first slice of a long search had run. -1: it is none. */
+  postponedAt: number;
 }
 
 export interface SlowEntry {
@@ -52,7 +54,14 @@ export class SlowLog {
   }
 
   takeTrace(): Trace {
-    return this.#spare.pop() ?? { excerpt: new Excerpt(EXCERPT_LIMITS), arrivedAt: 0, sentAt: -1 };
+    return (
+      this.#spare.pop() ?? {
+        excerpt: new Excerpt(EXCERPT_LIMITS),
+        arrivedAt: 0,
+        sentAt: -1,
+        postponedAt: -1,
+      }
+    );
   }
 
   recycle(trace: Trace): void {

@@ -15,11 +15,10 @@ function marksOf(column: Column, document: number): number[] {
   return marks.sort();
 }
 
-test('documents keep their vectors while rows move, and a changed row has a new stamp', () => {
+test('documents keep their vectors while rows move', () => {
   const prng = newPrng([1, 2, 3, 4]);
   const column = new Column(SPACE, allocate);
   const model: number[][] = Array.from({ length: 20 }, () => []);
-  const stamped = new Map<number, string>();
   for (let step = 0; step < 400; step++) {
     const document = nextBelow(prng, model.length);
     // The column grows and empties twice.
@@ -31,11 +30,6 @@ test('documents keep their vectors while rows move, and a changed row has a new 
     );
     expect(model.map((_, each) => marksOf(column, each))).toEqual(model);
     expect(column.count).toBe(model.flat().length);
-    for (let row = 0; row < column.count; row++) {
-      const content = `${row} ${column.documents[row]} ${column.bytesOf(row)[0]}`;
-      if (!stamped.has(column.stamps[row]!)) stamped.set(column.stamps[row]!, content);
-      if (stamped.get(column.stamps[row]!) !== content) expect.fail(`row ${row} has an old stamp`);
-    }
   }
 });
 

@@ -3,9 +3,7 @@
  *
  * 1. The last row fills the place of a removed one. So the order of rows differs between nodes, and no
  *    result may depend on it.
- * 2. Whenever a row is written it gets a new stamp. A distance that was measured under the same stamp
- *    is still right.
- * 3. Rows lie in chunks, so growing never copies more than one chunk of them.
+ * 2. Rows lie in chunks, so growing never copies more than one chunk of them.
  */
 
 import { grownInt32 } from '../../../../engine/grown.ts';
@@ -15,7 +13,6 @@ export const NO_ROW = -1;
 /** One huge page. */
 const CHUNK_BYTES = 2 * 1024 * 1024;
 const ROWS_MIN = 4;
-const STAMP_MAX = 2 ** 31 - 1;
 
 /** The memory port's function. */
 export type Allocate = (bytes: number) => Uint8Array;
@@ -24,15 +21,13 @@ export class Column {
   readonly space: VectorSpace;
   readonly rowBytes: number;
   count = 0;
-  /** By row. No stamp is 0. */
+  /** The document of each row. */
   documents = new Int32Array(0);
-  stamps = new Int32Array(0);
   /** By row: the rows of a document form a doubly linked list. */
   #next = new Int32Array(0);
   #previous = new Int32Array(0);
   /** By document: its first row plus one. */
   #first = new Int32Array(0);
-  #stamp = 0;
   /** Only the first chunk may have fewer than `#chunkRows`. */
   readonly #chunks: Uint8Array[] = [new Uint8Array(0)];
   readonly #chunkRows: number;
@@ -46,7 +41,7 @@ export class Column {
   }
 
   get heldBytes(): number {
-    const lists = 4 * this.documents.byteLength + this.#first.byteLength;
+    const lists = 3 * this.documents.byteLength + this.#first.byteLength;
     return lists + this.#chunks[0]!.length + CHUNK_BYTES * (this.#chunks.length - 1);
   }
 
@@ -66,9 +61,9 @@ export class Column {
     return (row % this.#chunkRows) * this.rowBytes;
   }
 
-  /** The first row that does not follow this one in memory. */
-  chunkEnd(row: number): number {
-    return Math.min(this.count, row - (row % this.#chunkRows) + this.#chunkRows);
+  /** The first row of this one's chunk. */
+  chunkStart(row: number): number {
+    return row - (row % this.#chunkRows);
   }
 
   bytesOf(row: number): Uint8Array {
@@ -113,8 +108,6 @@ export class Column {
   /** The padding of a row is never written with anything but zeros. */
   #write(row: number, document: number, vector: Uint8Array, previous: number, next: number): void {
     this.chunkOf(row).set(vector, this.offsetOf(row));
-    this.#stamp = (this.#stamp % STAMP_MAX) + 1;
-    this.stamps[row] = this.#stamp;
     this.documents[row] = document;
     this.#previous[row] = previous;
     this.#next[row] = next;
@@ -127,7 +120,6 @@ export class Column {
     const rows = Math.max(ROWS_MIN, wanted);
     const resized = (values: Int32Array) => grownInt32(values.subarray(0, this.count), rows);
     this.documents = resized(this.documents);
-    this.stamps = resized(this.stamps);
     this.#next = resized(this.#next);
     this.#previous = resized(this.#previous);
     const bytes = Math.min(rows, this.#chunkRows) * this.rowBytes;

@@ -1,26 +1,30 @@
 /**
  * Measures the distances from a query to the stored vectors of one attribute, in small steps.
  *
- * The store may change between two steps of a postponed read. So a scan remembers each distance with
- * the stamp of its row. When the command runs again, the scan starts over, and measures only the rows
- * that have changed. Its result is then that of a scan in one piece.
+ * In a search with a moment, the packed copy may change between two steps. The scan then leaves out the
+ * rows of changed documents, and takes their vectors from the moment's keys.
  */
-import { type Budget, WORK } from '../../../../budget/budget.ts';
-import { grownInt32 } from '../../../../engine/grown.ts';
+import { WORK } from '../../../../budget/budget.ts';
+import type { Job } from '../../../../budget/job.ts';
+import type { KeySpace } from '../../../../commands/key-space.ts';
+import { storeOf } from '../../../../engine/transactions/call.ts';
 import type { Attribute } from '../../definitions/definition.ts';
 import { FIRST_UNSTORED } from '../../definitions/reader.ts';
 import { Distances, vectorWork } from '../../vectors/distances.ts';
 import type { Measured } from '../../vectors/nearest.ts';
+import type { IndexReader } from '../index-reader.ts';
 import { type Column, NO_ROW } from './column.ts';
-import { type IndexVectors, LOAD_WORK } from './index-vectors.ts';
+import type { IndexVectors } from './index-vectors.ts';
+import { StoredDocuments } from './stored-documents.ts';
 
-/** One step passes at most so many rows whose distances it remembers. Each counts one unit of work. */
-const PASSED_ROWS_MAX = 1024;
 /** Looking at a candidate, and what a row costs more if it is measured alone. */
 const CANDIDATE_WORK = 4 * WORK.STEP;
 const LONE_ROW_WORK = 2 * WORK.CELL;
+/** A lone read may measure so many times what the limit on a request's work allows. */
+const LONE_READ_FACTOR = 1024;
 
 export interface ScanTarget {
+  readonly index: IndexReader;
   readonly attribute: Attribute;
   readonly vectors: IndexVectors;
   /** A packed vector that never changes. */
@@ -28,133 +32,109 @@ export interface ScanTarget {
 }
 
 export class Scan {
-  readonly target: ScanTarget;
-  readonly column: Column;
+  readonly #keys: KeySpace;
+  readonly #target: ScanTarget;
+  readonly #column: Column;
   readonly #distances: Distances;
   readonly #rowWork: number;
-  /** By row. They are empty while the scan remembers nothing. */
-  #known = new Float64Array(0);
-  #stamps = new Int32Array(0);
-  #remembers = false;
-  /** Null: all rows. */
-  #candidates: ArrayLike<number> | null = null;
-  /** The next row, or the place of the next candidate. */
-  #next = 0;
-  /** The candidates so far that have a vector, and the distance of each one's nearest. */
-  #found: { documents: number[]; distances: number[] } = { documents: [], distances: [] };
+  readonly #stored: StoredDocuments;
 
-  constructor(target: ScanTarget) {
-    this.target = target;
-    this.column = target.vectors.columnOf(target.attribute);
-    this.#distances = new Distances(this.column.space, target.query);
-    this.#rowWork = vectorWork(this.column.space);
+  constructor(keys: KeySpace, target: ScanTarget) {
+    this.#keys = keys;
+    this.#target = target;
+    this.#column = target.vectors.columnOf(target.attribute);
+    this.#distances = new Distances(this.#column.space, target.query);
+    this.#rowWork = vectorWork(this.#column.space);
+    this.#stored = new StoredDocuments(storeOf(keys));
   }
 
-  /** Starts over. Unstored candidates are skipped. */
-  begin(candidates: ArrayLike<number> | null): void {
-    this.#candidates = candidates;
-    this.#remembers ||= candidates === null;
-    this.#next = 0;
-    this.#found = { documents: [], distances: [] };
-  }
-
-  remember(): void {
-    this.#remembers = true;
-  }
-
-  /** About the work of the scan if it remembers nothing. The index has so many documents. */
-  estimate(documents: number): number {
-    const { isComplete } = this.target.vectors;
-    const rowsEach = Math.max(1, this.column.count / Math.max(1, documents));
-    const count =
-      this.#candidates?.length ?? (isComplete ? this.column.count / rowsEach : documents);
-    return count * (rowsEach * this.#rowWork + (isComplete ? 0 : LOAD_WORK));
-  }
-
-  get isDone(): boolean {
-    if (this.#candidates !== null) return this.#next >= this.#candidates.length;
-    return this.target.vectors.isComplete && this.#next >= this.column.count;
-  }
-
-  /** It holds only if the store has not changed since `begin`, and until it changes. */
-  get result(): Measured {
-    if (this.#candidates !== null) return { ...this.#found, count: this.#found.documents.length };
-    return { documents: this.column.documents, distances: this.#known, count: this.column.count };
-  }
-
-  /**
-   * Returns the work of measuring. That of loading goes to the budget, or is not counted if `isExempt`,
-   * because it differs between replicas.
-   */
-  step(budget: Budget, isExempt: boolean): number {
-    const { vectors } = this.target;
-    if (this.#candidates === null) {
-      if (vectors.isComplete) return this.#measureRows(budget.limit - budget.spent);
+  /** Only for a lone read. It goes from the last row to the first, because a row moves only downwards. */
+  *all(): Job<Measured[]> {
+    const { vectors, index } = this.#target;
+    const column = this.#column;
+    while (!vectors.isComplete) {
       vectors.loadNext();
-      return 0;
+      if (this.#keys.isDue) yield;
     }
-    const document = this.#candidates[this.#next++]!;
-    if (document >= FIRST_UNSTORED) return CANDIDATE_WORK;
+    const documents = new Int32Array(column.count);
+    const distances = new Float64Array(column.count);
+    const rows = { documents, distances, count: 0 };
+    for (let end = column.count; end > 0; end = Math.min(end, column.count)) {
+      end = this.#measureBatch(end, rows);
+      if (this.#keys.isDue) yield;
+    }
+    return [rows, yield* this.of([...index.changed])];
+  }
+
+  /** The distance of each candidate's nearest vector. Unstored candidates are skipped. */
+  *of(candidates: Iterable<number>): Job<Measured> {
+    const documents: number[] = [];
+    const distances: number[] = [];
+    for (const document of candidates) {
+      this.#count(CANDIDATE_WORK);
+      const nearest = document < FIRST_UNSTORED ? this.#measureDocument(document) : null;
+      if (nearest !== null) {
+        documents.push(document);
+        distances.push(nearest);
+      }
+      if (this.#keys.isDue) yield;
+    }
+    return { documents, distances, count: documents.length };
+  }
+
+  #count(work: number): void {
+    const charged = this.#keys.isLoneRead ? Math.ceil(work / LONE_READ_FACTOR) : work;
+    this.#keys.charge(charged);
+    this.#keys.spend(work - charged);
+  }
+
+  /** Adds some rows before `end` to `rows`, and returns the first of them. */
+  #measureBatch(
+    end: number,
+    rows: { documents: Int32Array; distances: Float64Array; count: number },
+  ) {
+    const column = this.#column;
+    const { changed } = this.#target.index;
+    const { batchRows, results } = this.#distances;
+    const { limit, spent } = storeOf(this.#keys).budget;
+    const wanted = Math.max(1, Math.min(batchRows, Math.floor((limit - spent) / this.#rowWork)));
+    const from = Math.max(column.chunkStart(end - 1), end - wanted);
+    this.#distances.measure(column.chunkOf(from), column.offsetOf(from), end - from);
+    for (let row = from; row < end; row++) {
+      const document = column.documents[row]!;
+      if (changed.size > 0 && changed.has(document)) continue;
+      rows.documents[rows.count] = document;
+      rows.distances[rows.count++] = results[row - from]!;
+    }
+    this.#count((end - from) * this.#rowWork);
+    return from;
+  }
+
+  /** Null: the document has no vector. */
+  #measureDocument(document: number): number | null {
+    const { index, attribute, vectors } = this.#target;
+    const column = this.#column;
+    let nearest: number | null = null;
+    if (index.changed.has(document)) {
+      const old = this.#stored.vectorsOf(index.definition, document)?.[attribute.position] ?? [];
+      for (const vector of old) nearest = this.#nearer(nearest, this.#distances.to(vector));
+      return nearest;
+    }
     if (!vectors.has(document)) {
-      if (isExempt) budget.exempt(() => vectors.load(document));
+      // A script does not pay for loading, because that differs between replicas.
+      if (this.#keys.isInScript) storeOf(this.#keys).budget.exempt(() => vectors.load(document));
       else vectors.load(document);
     }
-    return this.#measureDocument(document);
-  }
-
-  #makeRoom(): void {
-    if (this.#stamps.length >= this.column.count) return;
-    // Rows may be added while the scan goes on.
-    const rows = this.column.count + (this.column.count >> 4);
-    const known = new Float64Array(rows);
-    known.set(this.#known);
-    this.#known = known;
-    this.#stamps = grownInt32(this.#stamps, rows);
-  }
-
-  /** Passes the rows that are known, or measures one batch of those that are not. */
-  #measureRows(workLeft: number): number {
-    this.#makeRoom();
-    const { column } = this;
-    const { stamps } = column;
-    const own = this.#stamps;
-    const from = this.#next;
-    const isKnown = own[from] === stamps[from];
-    const batchRows = Math.min(this.#distances.batchRows, workLeft / this.#rowWork);
-    const end = isKnown
-      ? Math.min(column.count, from + PASSED_ROWS_MAX)
-      : Math.min(column.chunkEnd(from), from + batchRows);
-    let to = from + 1;
-    while (to < end && (own[to] === stamps[to]) === isKnown) to++;
-    this.#next = to;
-    if (isKnown) return to - from;
-    const { results } = this.#distances;
-    this.#distances.measure(column.chunkOf(from), column.offsetOf(from), to - from);
-    for (let row = from; row < to; row++) {
-      this.#known[row] = results[row - from]!;
-      own[row] = stamps[row]!;
-    }
-    return (to - from) * this.#rowWork;
-  }
-
-  #measureDocument(document: number): number {
-    const { column } = this;
-    let work = CANDIDATE_WORK;
-    let nearest = Number.NaN;
-    if (this.#remembers) this.#makeRoom();
     for (let row = column.firstRowOf(document); row !== NO_ROW; row = column.nextRow(row)) {
-      const isKnown = this.#remembers && this.#stamps[row] === column.stamps[row];
-      if (!isKnown) this.#distances.measure(column.chunkOf(row), column.offsetOf(row), 1);
-      const distance = isKnown ? this.#known[row]! : this.#distances.results[0]!;
-      work += isKnown ? 1 : this.#rowWork + LONE_ROW_WORK;
-      if (distance < nearest || Number.isNaN(nearest)) nearest = distance;
-      if (!this.#remembers) continue;
-      this.#known[row] = distance;
-      this.#stamps[row] = column.stamps[row]!;
+      this.#distances.measure(column.chunkOf(row), column.offsetOf(row), 1);
+      nearest = this.#nearer(nearest, this.#distances.results[0]!);
     }
-    if (column.firstRowOf(document) === NO_ROW) return work;
-    this.#found.documents.push(document);
-    this.#found.distances.push(nearest);
-    return work;
+    return nearest;
+  }
+
+  /** Counts the work of one distance. */
+  #nearer(nearest: number | null, distance: number): number {
+    this.#count(this.#rowWork + LONE_ROW_WORK);
+    return nearest === null || distance < nearest || Number.isNaN(nearest) ? distance : nearest;
   }
 }

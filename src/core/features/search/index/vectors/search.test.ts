@@ -4,18 +4,16 @@ import { expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../../../../sim/world/scripts.ts';
 import { newPrng, nextBelow } from '../../../../../base/prng.ts';
 import { checkWholeStore } from '../../../../apply/check.ts';
-import { store } from '../../../../apply/step.ts';
-import { type Command, Replica, rowsOf } from '../../../../apply/testing/fixture.ts';
+import { type Command, Replica } from '../../../../apply/testing/fixture.ts';
 import { call, reply } from '../../../../apply/testing/fixture-words.ts';
-import { COMMAND_FLAG, LABEL_BYTES } from '../../../../command.ts';
 import { latin1 } from '../../../../commands/arguments.ts';
 import { encodeCommandList } from '../../../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../../../commands/result-reader.ts';
 import { logicalBytes } from '../../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../../types.ts';
+import { attempt } from '../../moments/testing/attempt.ts';
 import { ELEMENT_TYPES, type ElementType, packNumbers } from '../../vectors/elements.ts';
 import { searchOf } from '../search-indexes.ts';
-import { IDLE_SLICES_MAX, POSTPONED_READS_MAX } from './postponed-reads.ts';
 
 type Point = readonly [number, number];
 type Words = readonly string[];
@@ -116,21 +114,6 @@ class Points {
   }
 }
 
-/** One attempt of a read that may be postponed, with a small budget. */
-function attempt(replica: Replica, words: Words, label: number, isRepeated: boolean) {
-  const flags = COMMAND_FLAG.MAY_POSTPONE | (isRepeated ? COMMAND_FLAG.REPEATED : 0);
-  const key = new Uint8Array(LABEL_BYTES).fill(label);
-  const { state, out } = replica;
-  Object.assign(state.budget, { spent: 0, limit: 4000 });
-  replica.read([{ ...request(OPERATION.READ_COMMANDS, words), flags, key }]);
-  while (state.paused !== null) {
-    state.budget.spent = 0;
-    store.step(state, { kind: 'resume' }, 0 as never, out);
-  }
-  state.budget.limit = Number.POSITIVE_INFINITY;
-  return rowsOf(out.reads)[0]!;
-}
-
 test('searches equal a scan, alone and behind writes of their own request', () => {
   const points = new Points(200);
   for (let round = 0; round < 60; round++) {
@@ -143,28 +126,21 @@ test('searches equal a scan, alone and behind writes of their own request', () =
   checkWholeStore(points.replica.state);
 });
 
-test('a postponed search finds what is stored at its last attempt', () => {
-  const points = new Points(600);
+test('a postponed search finds what was stored at its first attempt, also while the copy fills', () => {
+  const points = new Points(300);
   for (let round = 0; round < 12; round++) {
-    const [words, expected] = points.search();
-    let row = attempt(points.replica, words, round, false);
+    const replica = round % 2 === 0 ? points.replica : points.replica.restored(CONFIG);
+    const [words, scan] = points.search();
+    const expected = scan();
+    let row = attempt(replica, words, round);
     expect(row.status).toBe(STATUS.POSTPONED);
     while (row.status === STATUS.POSTPONED) {
-      for (let n = 0; n < 8; n++) reply(points.replica, points.change());
-      row = attempt(points.replica, words, round, true);
+      const changes = [points.change(), points.change()];
+      for (const each of new Set([replica, points.replica])) reply(each, ...changes);
+      row = attempt(replica, [], round);
     }
-    expect(foundIn(row.value)).toBe(expected());
-    expect(searchOf(points.replica.state).vectors.postponed.count).toBe(0);
+    expect(foundIn(row.value)).toBe(expected);
   }
-});
-
-test('a store keeps few postponed reads, and forgets those that nobody repeats', () => {
-  const { replica } = new Points(300);
-  const { postponed } = searchOf(replica.state).vectors;
-  for (let label = 0; label < 40; label++) attempt(replica, nearest(1, [0, 0]), label, label > 30);
-  expect(postponed.count).toBe(POSTPONED_READS_MAX);
-  for (let n = 0; n <= IDLE_SLICES_MAX; n++) replica.step({ kind: 'background', budget: 1 });
-  expect(postponed.count).toBe(0);
 });
 
 test('a replica that has loaded a snapshot finds the same, however far it has filled its copy', () => {

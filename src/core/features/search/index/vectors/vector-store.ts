@@ -1,12 +1,9 @@
 /** The packed vectors of all indexes of a store, and the searches in them (ADR 0121). */
 
-import { equalBytes } from '../../../../../base/bytes.ts';
 import type { Budget } from '../../../../budget/budget.ts';
 import type { Job } from '../../../../budget/job.ts';
 import type { KeySpace } from '../../../../commands/key-space.ts';
 import type { StoreState } from '../../../../engine/state.ts';
-import { storeOf } from '../../../../engine/transactions/call.ts';
-import { RUN } from '../../../../engine/transactions/progress.ts';
 import type { Attribute, Definition } from '../../definitions/definition.ts';
 import { NO_DOCUMENT } from '../../definitions/reader.ts';
 import type { Measured, VectorQuery } from '../../vectors/nearest.ts';
@@ -14,7 +11,6 @@ import type { IndexReader } from '../index-reader.ts';
 import type { IndexUpdate } from '../update.ts';
 import type { Allocate } from './column.ts';
 import { IndexVectors, LOAD_WORK } from './index-vectors.ts';
-import { PostponedReads, SCANS_PER_READ_MAX, sliceOf } from './postponed-reads.ts';
 import { Scan } from './scan.ts';
 import { StoredDocuments } from './stored-documents.ts';
 
@@ -22,7 +18,6 @@ export const hasVectors = ({ attributes }: Definition): boolean =>
   attributes.some(({ vector }) => vector !== null);
 
 export class VectorStore {
-  readonly postponed = new PostponedReads();
   readonly #indexes = new Map<Definition, IndexVectors>();
   readonly #stored: StoredDocuments;
   readonly #budget: Budget;
@@ -55,7 +50,7 @@ export class VectorStore {
 
   /** The update has become final. */
   follow({ dropped, changes }: IndexUpdate): void {
-    for (const definition of dropped) if (this.#indexes.delete(definition)) this.postponed.clear();
+    for (const definition of dropped) this.#indexes.delete(definition);
     for (const { definition, document, vectors } of changes)
       this.of(definition).put(document, vectors);
   }
@@ -63,7 +58,6 @@ export class VectorStore {
   /** A snapshot with these indexes has replaced the state. */
   reset(definitions: readonly Definition[]): void {
     this.#indexes.clear();
-    this.postponed.clear();
     for (const definition of definitions.filter(hasVectors)) {
       this.#indexes.set(definition, this.#newCopy(definition, false));
     }
@@ -71,7 +65,6 @@ export class VectorStore {
 
   /** One slice of background work. It loads about so many small documents, outside the turn's budget. */
   doBackground(definitions: readonly Definition[], documents: number): void {
-    if (this.postponed.count > 0) this.postponed.forgetIdle();
     const definition = definitions.find((each) => this.#indexes.get(each)?.isComplete === false);
     if (definition === undefined) return;
     const vectors = this.of(definition);
@@ -88,36 +81,18 @@ export class VectorStore {
     index: IndexReader,
     attribute: Attribute,
     { vector, candidates }: VectorQuery,
-  ): Job<Measured> {
+  ): Job<Measured[]> {
     const { isLoneRead } = keys;
-    const read = isLoneRead ? this.postponed.running : null;
     const { definition } = index;
     // A write may have created the index, and may yet be undone.
     const vectors = isLoneRead
       ? this.of(definition)
       : (this.#indexes.get(definition) ?? this.#newCopy(definition, true));
-    const isSame = ({ column, target }: Scan) =>
-      column === vectors.columnOf(attribute) && equalBytes(target.query, vector);
-    const known = read?.scans.find(isSame);
-    const scan = known ?? new Scan({ attribute, vectors, query: new Uint8Array(vector) });
+    const scan = new Scan(keys, { index, attribute, vectors, query: new Uint8Array(vector) });
+    if (isLoneRead && candidates === null) return yield* scan.all();
     // Other requests go by the index's documents. Their work is then the same on every replica,
     // and they load no document whose key they have changed.
-    scan.begin(candidates ?? (isLoneRead ? null : yield* allDocuments(keys, index)));
-    const mayPostpone =
-      read !== null && known === undefined && read.scans.length < SCANS_PER_READ_MAX;
-    if (mayPostpone && scan.estimate(index.documentCount) > sliceOf(this.#budget)) {
-      scan.remember();
-      read.scans.push(scan);
-      read.unfinished = scan;
-      // The store does not resume the command.
-      storeOf(keys).scratch.transaction.progress.stop = RUN.POSTPONED;
-      yield;
-    }
-    while (!scan.isDone) {
-      keys.charge(scan.step(this.#budget, keys.isInScript));
-      if (keys.isDue) yield;
-    }
-    return scan.result;
+    return [yield* scan.of(candidates ?? (yield* allDocuments(keys, index)))];
   }
 }
 

@@ -284,6 +284,19 @@ export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'CATCHUP1',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a leader keeps a fixed number of entries for a member that catches up',
+    edits: [
+      {
+        file: 'src/node/storage/log-limits.ts',
+        find: 'Math.max(keptEntriesMin(node), entries)',
+        replace: 'keptEntriesMin(node)',
+      },
+    ],
+  },
+  {
     id: 'Q409',
     tier: 'directed',
     violates: ['AVAIL'],

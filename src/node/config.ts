@@ -87,6 +87,8 @@ export interface NodeConfig extends RaftTuning {
   readonly snapshotLogBytes: number;
   /** It is also due after this many entries in all groups. The log holds four times as many. */
   readonly snapshotLogEntries: number;
+  /** Beyond this much data, the limits on entries grow in proportion to it (storage/log-limits.ts). */
+  readonly entryScaleBytes: number;
   /** It is also due after this much work of costly entries, or more if the content is large. */
   readonly snapshotLogWork: number;
   /** An entry is costly if it does more work than this for each byte (storage/replay-work.ts). */
@@ -207,8 +209,9 @@ export const NODE_DEFAULTS = {
   entryMemoryBytes: 8 * MIB,
   entryReadBytesMax: 4 * MIB,
   snapshotLogBytes: 64 * MIB,
-  // An entry on disk takes about 56 bytes of memory.
   snapshotLogEntries: 1_000_000,
+  // A full log then adds 5 % to the data's memory, and a catch-up at 40 MB/s outlasts 20,000 entries a second.
+  entryScaleBytes: 4096 * MIB,
   // A few seconds.
   snapshotLogWork: 2_000_000_000,
   paidWorkPerByte: 256,

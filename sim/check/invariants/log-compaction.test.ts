@@ -27,7 +27,7 @@ describe('the log in memory', () => {
     const log = { baseIndex: 0, unloadedIndex: 0, entries: new Array(20).fill(ENTRY) };
     const raft = { snapshotIndex: 8, log, config: { trailingEntries: 2 } };
     const store = { tables: [{ logicalBytes: contentBytes }] };
-    const config = { logDiskBytesMax: 1_200, snapshotLogEntries };
+    const config = { logDiskBytesMax: 1_200, snapshotLogEntries, entryScaleBytes: 2_000 };
     const node = { config, groups: [{ raft, store }] } as unknown as NodeState;
     const check = new LogRetentionCheck();
     check.afterTurn(node);
@@ -43,5 +43,6 @@ describe('the log in memory', () => {
     expect(shorten(5)).toThrow('the log begins at 5, its snapshot at 18');
     expect(shorten(5, 1_300)).not.toThrow();
     expect(shorten(6, 0, 5)).toThrow('the log begins at 6');
+    expect(shorten(6, 2_400, 5)).not.toThrow();
   });
 });

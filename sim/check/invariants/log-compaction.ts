@@ -63,7 +63,8 @@ function checkRetention(config: NodeState['config'], { raft, store }: Group, bef
   if (entries <= raft.config.trailingEntries || log.baseIndex >= before.snapshotIndex) return;
   const contentBytes = Math.max(before.contentBytes, logicalBytes(store));
   const bytesMax = Math.max(config.logDiskBytesMax, contentBytes);
-  const isShort = entries <= KEPT_ENTRIES * config.snapshotLogEntries;
+  const scale = Math.max(1, contentBytes / config.entryScaleBytes);
+  const isShort = entries <= KEPT_ENTRIES * config.snapshotLogEntries * scale;
   if (isShort && bytesBetween(log, log.baseIndex, snapshotIndex) <= bytesMax) return;
   violate('memory-bound', `the log begins at ${log.baseIndex}, its snapshot at ${snapshotIndex}`);
 }

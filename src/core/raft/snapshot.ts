@@ -92,13 +92,13 @@ function neededBase(
 
 /** The base index that keeps as many entries up to `index` as both limits allow. */
 function newestWithin(log: Log, index: LogIndex, max: LogSize): LogIndex {
-  const lowest = Math.max(log.baseIndex, index - max.entries);
+  let lowest = Math.max(log.baseIndex, index - max.entries);
   let base = index;
-  let bytes = 0;
-  while (base > lowest) {
-    bytes += bytesBetween(log, (base - 1) as LogIndex, base);
-    if (bytes > max.bytes) break;
-    base = (base - 1) as LogIndex;
+  // The log may have tens of millions of entries, so this is a binary search.
+  while (lowest < base) {
+    const middle = Math.floor((lowest + base) / 2) as LogIndex;
+    if (bytesBetween(log, middle, index) > max.bytes) lowest = middle + 1;
+    else base = middle;
   }
   return base;
 }

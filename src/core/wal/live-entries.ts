@@ -6,7 +6,7 @@
  * Recovery needs the live entries. A snapshot covers the retained ones, which can be read for as
  * long as their file exists (pins.ts).
  *
- * A snapshot releases up to a million entries in one turn, and clients wait meanwhile. So entries
+ * A snapshot releases a million entries or more in one turn, and clients wait meanwhile. So entries
  * are rows in pages of columns. There is no object to collect for each, and releasing them reads
  * memory in order. Indexes may have gaps during recovery.
  */

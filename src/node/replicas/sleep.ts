@@ -7,13 +7,13 @@
  */
 
 import { store } from '../../core/apply/step.ts';
-import { logicalBytes } from '../../core/engine/totals.ts';
 import { raft } from '../../core/raft/step.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import { requestHousekeeping, wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { expiryDeadline } from '../proposals/expiry.ts';
 import { hasSnapshotWork } from '../snapshots/snapshots.ts';
+import { extraEntries, snapshotWeight } from '../storage/log-limits.ts';
 import { isReplicaBusy } from './replica-changes.ts';
 import type { ReplicasView } from './view.ts';
 
@@ -65,8 +65,9 @@ function putToSleep(node: ReplicasView, group: Group): void {
     store.deadline(group.store),
     isLeading(group) ? Math.max(node.now + 1, group.hashes.askAt) : Number.POSITIVE_INFINITY,
   );
-  const contentBytes = logicalBytes(group.store);
-  const entries = group.raft.log.outline.count + group.raft.log.entries.length;
+  const contentBytes = snapshotWeight(group.store);
+  const { log } = group.raft;
+  const entries = log.outline.count + log.entries.length - extraEntries(node, group);
   group.sleep = { until, contentBytes, entries };
   sleepers.wakeAt = Math.min(sleepers.wakeAt, until);
   sleepers.contentBytes += contentBytes;

@@ -5,13 +5,13 @@ import { NODE_DEFAULTS } from '../config.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { LogCredit } from './log-credit.ts';
-import { isLogLong, replayBytesMax } from './log-limits.ts';
+import { isLogLong, replayBytesMax, snapshotWeight } from './log-limits.ts';
 
 const MIB = 1024 * 1024;
 
 /** Whether a snapshot is due, given the bytes applied and the bytes in flight. */
 function isDue(newBytes: number, underWayBytes: number): boolean {
-  const store = { appliedIndex: 20, tables: [] };
+  const store = { appliedIndex: 20, tables: [], removals: { bytes: 0 } };
   const log = newLog(logIndex(10), 1 as Term);
   log.entries = [new Uint8Array(newBytes + underWayBytes)];
   const raft = { snapshotIndex: 10, log };
@@ -36,4 +36,11 @@ test.each([
   [2048, 512],
 ])('%i MiB of content make a snapshot due after %i MiB of entries', (contentMib, dueMib) => {
   expect(replayBytesMax(NODE_DEFAULTS.snapshotLogBytes, contentMib * MIB)).toBe(dueMib * MIB);
+});
+
+test('with most values on disk, a snapshot is due when the log has reached its size', () => {
+  const table = { logicalBytes: 40_000 * MIB, surplusBytes: -39_000 * MIB, coldBytes: 0 };
+  const store = { tables: [table], removals: { bytes: 0 }, vacated: null };
+  const weight = snapshotWeight(store as unknown as Group['store']);
+  expect(replayBytesMax(NODE_DEFAULTS.snapshotLogBytes, weight)).toBe(1000 * MIB);
 });

@@ -17,14 +17,16 @@
  * 4. The limit grows with the stored data, and so do the entry bytes that make a snapshot due. So
  *    the cost of snapshots stays proportional to the bytes written. Padding costs nothing to
  *    replay. It makes a snapshot due only when the log is five eighths full.
- * 5. Even a tiny entry costs memory, so the number of entries has a fixed limit: four times the
- *    number that makes a snapshot due.
+ * 5. Even a tiny entry costs memory, so the number of entries has a limit too: four times the number
+ *    that makes a snapshot due. Both grow with the data in memory, which a snapshot must write.
  * 6. While a member receives a snapshot, the leader keeps later entries on disk, even past newer
- *    snapshots. It keeps up to the larger of the data size and the log's disk limit, and up to half
- *    the entries of a full log. Beyond that, sending the next snapshot is cheaper.
+ *    snapshots. It keeps up to the larger of the data size and the log's disk limit, because
+ *    beyond that, sending the next snapshot is cheaper. Their number grows with the data too, as the
+ *    time of a catch-up does, as far as the memory allows. That growth slows no writer.
  */
 
-import { logicalBytes } from '../../core/engine/totals.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { logicalBytes, storedBytes } from '../../core/engine/totals.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { type LogSize, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
@@ -36,20 +38,50 @@ import { dueWork } from './replay-work.ts';
 import type { LogSpaceView } from './view.ts';
 
 const SEGMENTS_ON_TOP = 3;
-/** A full log has this many times `snapshotLogEntries`. */
+/** A full log has this many times the entries that make a snapshot due. */
 const FULL_ENTRIES = 4;
+/** What an entry that is only on disk takes in memory (log-outline.ts, wal/live-entries.ts). */
+const ENTRY_MEMORY_BYTES = 56;
+/** The entries that are kept for members may take this share of the stores' memory in addition. */
+const KEPT_MEMORY_SHARE = 1 / 8;
 /** The WAL copies segments that are a quarter live, and snapshots begin at five eighths (shares.ts). */
 const ROOM_PER_PINNED = 8;
 
+/**
+ * The data that the limits of a group's log follow. A local snapshot leaves out the values on disk.
+ * So with many of those, it is due when the log has reached the snapshot's own size.
+ */
+export const snapshotWeight = (store: StoreState): number =>
+  store.vacated?.logicalBytes ?? Math.min(logicalBytes(store), 4 * storedBytes(store));
+
 /** The log's size limit on disk. */
 export function logLimitBytes(node: CommonView): number {
+  const { logDiskBytesMax } = node.config;
   let { contentBytes } = node.sleepers;
   let pinnedBytes = 0;
   for (const { store, saving } of node.awake) {
     contentBytes += store.vacated?.logicalBytes ?? logicalBytes(store);
     pinnedBytes += saving.pinned?.bytes ?? 0;
   }
-  return Math.max(node.config.logDiskBytesMax, contentBytes) + ROOM_PER_PINNED * pinnedBytes;
+  if (contentBytes > logDiskBytesMax) contentBytes = nodeWeight(node);
+  return Math.max(logDiskBytesMax, contentBytes) + ROOM_PER_PINNED * pinnedBytes;
+}
+
+function nodeWeight({ sleepers, awake }: CommonView): number {
+  let bytes = sleepers.contentBytes;
+  for (const { store } of awake) bytes += snapshotWeight(store);
+  return bytes;
+}
+
+/** The data of all groups, in memory and on disk. The time of a catch-up follows it. */
+export const dataBytes = ({ groups }: CommonView): number =>
+  groups.reduce((sum, { store }) => sum + logicalBytes(store), 0);
+
+/** The entries of all groups that make a snapshot due (rule 5). */
+function dueEntries(node: CommonView): number {
+  const { snapshotLogEntries, entryScaleBytes, storeMemoryBytesMax } = node.config;
+  const memoryBytes = Math.min(nodeWeight(node), storeMemoryBytesMax);
+  return snapshotLogEntries * Math.max(1, memoryBytes / entryScaleBytes);
 }
 
 /** Bytes that the WAL has written in this process run. */
@@ -66,8 +98,8 @@ export function isLogLong(node: LogSpaceView, group: Group): boolean {
   const { raft, store } = group;
   const { newBytes, logBytesAtStart } = group.saving;
   if (store.appliedIndex <= raft.snapshotIndex) return false;
-  const newEntries = store.appliedIndex - raft.snapshotIndex;
-  if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
+  const entries = (store.appliedIndex - raft.snapshotIndex) * node.groups.length;
+  if (entries >= node.config.snapshotLogEntries && entries >= dueEntries(node)) return true;
   if (node.logCredit.isShort) return true;
   const { unpaidWork } = group.saving;
   if (unpaidWork > 0 && unpaidWork >= dueWork(node, group)) return true;
@@ -75,7 +107,7 @@ export function isLogLong(node: LogSpaceView, group: Group): boolean {
   const grownBytes = loggedBytes(node) - logBytesAtStart;
   // Most turns end here: the limits below are at least the configured ones.
   if (newBytes < snapshotLogBytes && grownBytes * 4 < logDiskBytesMax) return false;
-  const dueBytes = replayBytesMax(snapshotLogBytes, logicalBytes(store));
+  const dueBytes = replayBytesMax(snapshotLogBytes, snapshotWeight(store));
   if (newBytes >= dueBytes) return true;
   if (grownBytes * 4 < logLimitBytes(node)) return false;
   return isMostlyFull(node);
@@ -87,9 +119,9 @@ export function dueShare(node: LogSpaceView, group: Group): number {
   const { config, groups } = node;
   const running = isSaving(files) ? saving.confirmation?.chain.index : undefined;
   const entries = store.appliedIndex - (running ?? raft.snapshotIndex);
-  const dueBytes = replayBytesMax(config.snapshotLogBytes, logicalBytes(store));
+  const dueBytes = replayBytesMax(config.snapshotLogBytes, snapshotWeight(store));
   return Math.max(
-    (entries * groups.length) / config.snapshotLogEntries,
+    (entries * groups.length) / dueEntries(node),
     (saving.newBytes - saving.coveredBytes) / dueBytes,
     saving.unpaidWork / dueWork(node, group),
     ((loggedBytes(node) - saving.logBytesAtStart) * 8) / (fullBytes(node) * 5),
@@ -151,13 +183,26 @@ export function fullBytes(node: CommonView): number {
   return logLimitBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
 }
 
+/** The entries that a group may keep for a member, however little data it has: its part of half a full log. */
+const keptEntriesMin = ({ config, groups }: CommonView): number =>
+  Math.floor(((FULL_ENTRIES / 2) * config.snapshotLogEntries) / groups.length);
+
+/** The group's entries that do not count towards a full log, because only its data allows them (rule 6). */
+export const extraEntries = (node: CommonView, { raft }: Group): number =>
+  Math.max(0, raft.snapshotIndex - raft.log.baseIndex - keptEntriesMin(node));
+
 /** The log's entries as a fraction of their limit (rule 5). */
-function entryShare({ awake, sleepers, config }: LogSpaceView): number {
+function entryShare(node: LogSpaceView): number {
+  const { awake, sleepers, config } = node;
   let { entries } = sleepers;
   for (const { raft, saving } of awake) {
     if (saving.pinned === null) entries += raft.log.outline.count + raft.log.entries.length;
   }
-  return entries / (FULL_ENTRIES * config.snapshotLogEntries);
+  // Most turns end here: the limit is at least the configured one, and so small a share has no effect.
+  if (entries < config.snapshotLogEntries)
+    return entries / (FULL_ENTRIES * config.snapshotLogEntries);
+  for (const group of awake) if (group.saving.pinned === null) entries -= extraEntries(node, group);
+  return entries / (FULL_ENTRIES * dueEntries(node));
 }
 
 /** The log's size. If the entry count is nearer to its limit, the same share of a full log. */
@@ -187,11 +232,15 @@ export function hasLogSpace(node: LogSpaceView, bytes: number): boolean {
 }
 
 /** How much log a snapshot may keep for a member that is receiving an older one (rule 6). */
-export function keptMax({ groups, config }: CommonView, { store }: Group): LogSize {
-  const share = 1 / groups.length;
+export function keptMax(node: CommonView, { store }: Group): LogSize {
+  const { groups, config } = node;
+  const bytes = logicalBytes(store);
+  const affordable = (KEPT_MEMORY_SHARE * config.storeMemoryBytesMax) / ENTRY_MEMORY_BYTES;
+  const wanted = ((FULL_ENTRIES / 2) * config.snapshotLogEntries * bytes) / config.entryScaleBytes;
+  const entries = Math.floor(Math.min(wanted, (affordable * bytes) / (dataBytes(node) + 1)));
   return {
-    entries: Math.floor((FULL_ENTRIES / 2) * config.snapshotLogEntries * share),
-    bytes: Math.max(config.logDiskBytesMax * share, logicalBytes(store)),
+    entries: Math.max(keptEntriesMin(node), entries),
+    bytes: Math.max(config.logDiskBytesMax / groups.length, bytes),
   };
 }
 

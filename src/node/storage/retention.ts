@@ -3,7 +3,8 @@
  * members that lag (core/raft/snapshot.ts). Without them, such a member gets a newer snapshot.
  *
  * 1. Usually they get what the log leaves unused of its limit.
- * 2. While a member catches up from a snapshot, the log's files may take three times that limit.
+ * 2. While a member catches up from a snapshot, the log's files may take three times that limit,
+ *    or three times the data if most of that is on disk.
  * 3. They get only space that is free anyway. They give it back before the disk is short, so they
  *    never keep the log or a snapshot from growing.
  * 4. Beyond the log's limit they also leave room for the next snapshots. The figure for the free
@@ -13,7 +14,7 @@ import { storedBytes } from '../../core/engine/totals.ts';
 import { footprintBytes } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
-import { logLimitBytes } from './log-limits.ts';
+import { dataBytes, logLimitBytes } from './log-limits.ts';
 import type { StorageView } from './view.ts';
 
 const CATCH_UP_FACTOR = 3;
@@ -26,7 +27,10 @@ export function limitRetention(node: StorageView): void {
   const spareBytes = space.freeBytes - config.diskReserveBytes - config.logDiskBytesMax;
   const roomBytes = space.level === 'ample' ? Math.max(0, footprintBytes(wal!) + spareBytes) : 0;
   const catchUpBytes = groups.some(isCatchingUp)
-    ? Math.min(CATCH_UP_FACTOR * limitBytes, roomBytes - unwrittenBytes(groups))
+    ? Math.min(
+        CATCH_UP_FACTOR * Math.max(limitBytes, dataBytes(node)),
+        roomBytes - unwrittenBytes(groups),
+      )
     : 0;
   const bytesMax = Math.max(Math.min(limitBytes, roomBytes), catchUpBytes);
   if (bytesMax !== wal!.retainBytesMax) stepWal(node, { kind: 'retain', bytesMax });

@@ -192,7 +192,7 @@ export function recoveredGroups(state: WalState): RecoveredGroup[] {
 
 function entriesOf(row: GroupLedger): Pick<RecoveredGroup, 'entries' | 'outline'> {
   const entries: Uint8Array[] = [];
-  const outline = new LogOutline(row.entries.size);
+  const outline = new LogOutline();
   for (let at = row.snapshotIndex + 1; at <= row.highIndex; at++) {
     const entry = row.entries.get(at);
     assert(entry !== undefined, 'log-matching', 'a recovered log has no gaps');

@@ -67,8 +67,13 @@ async function runSeed(seed: number, coverage: Coverage): Promise<boolean> {
 }
 
 function demandCoverage(coverage: Coverage, seeds: number): void {
-  const cells = Array.from({ length: ROUND_SEEDS }, (_, seed) => cellOf(planOf(seed)));
-  const crossed = cells.flatMap((cell) => GENERATORS.map(({ name }) => `${cell} with ${name}`));
+  const plans = Array.from({ length: ROUND_SEEDS }, (_, seed) => planOf(seed));
+  const crossed = plans.flatMap((plan) => {
+    // Such a plan's source has one group too, and so refuses the settings of groups.
+    const hasOneGroup = plan.route.isInPlace && !plan.isIntoSeveral;
+    const possible = GENERATORS.filter(({ name }) => !hasOneGroup || name !== 'cluster');
+    return possible.map(({ name }) => `${cellOf(plan)} with ${name}`);
+  });
   const features = GENERATORS.map(({ name }) => `the feature ${name}`);
   const wanted = [...features, ...CONTENTS];
   if (seeds >= THOROUGH_SEEDS) {

@@ -145,6 +145,7 @@ const SYSTEM_TESTS = rows({}, [
 const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'read-modes', seconds: [260, 260] },
   { name: 'resumed-watchers', seconds: [40, 40], run: 'node bench/main.ts resumed-watchers' },
+  { name: 'manual-pages', seconds: [15, 40], large: '' },
   { name: 'etcd-haproxy', seconds: [15, 15] },
   { name: 'audit', seconds: [50, 50], large: '' },
   { name: 'alerts', seconds: [110, 110] },

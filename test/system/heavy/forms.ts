@@ -24,6 +24,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   'error-rate': ['0.01', '1e-18'],
   'field-type': ['TAG'],
   'key-digest': ['0'.repeat(64)],
+  language: ['german'],
   numkeys: ['0'],
   path: ['$..a'],
   'password-rule': ['resetpass'],

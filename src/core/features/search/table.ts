@@ -23,6 +23,7 @@ const OF_ALL_GROUPS = { split: 'to-all', merge: 'join' } as const;
 // biome-ignore format: a table
 const DEFINITION_COMMANDS = commands('search', SINCE.search, [
   ['FT.CREATE index [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [SCORE score] ' +
+    '[LANGUAGE language] [LANGUAGE_FIELD field] ' +
     '[STOPWORDS count word [word ...]] SCHEMA field field-type [field field-type ...]', -3, GROWS | DEFINES, NO_KEY, create,
     'Creates a search index over the hashes or JSON keys with some prefixes', BY_INDEX],
   ['FT.ALTER index SCHEMA ADD field field-type [field field-type ...]', -6, GROWS | DEFINES, NO_KEY, alter,

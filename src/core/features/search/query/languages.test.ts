@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeUtf8 } from '../../../../base/text.ts';
 import { Session } from '../../../apply/testing/fixture-queries.ts';
@@ -51,6 +52,43 @@ test('a parameter is split too, and is never syntax', () => {
   const values = ['XR-200', '北京的', 'cable,routers', 'the|cable', 'the'];
   const keys = values.map((value) => found(PEOPLE, '@t:$q', `PARAMS 2 q ${value}`));
   expect(keys).toEqual(['bh', 'd', 'b', 'b', '']);
+});
+
+const textOf = (parts: readonly string[]) =>
+  fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength: 10 }).map((it) => it.join(''));
+const PARTS = [
+  '天',
+  '気',
+  'の',
+  '한',
+  'Xr',
+  'é',
+  'Ａ',
+  '20',
+  '🍕',
+  '-',
+  '.',
+  '’',
+  '。',
+  '\u00ad',
+  '\ufe0f',
+  '\u3000',
+];
+
+test('any text finds itself, as a parameter and as a phrase', () => {
+  const session = indexOf({}, 'STOPWORDS 0 ');
+  const findsItself = (text: string): void => {
+    session.run(['HSET', 'a', 't', bytesOf(`天 ${text} z`)]);
+    expect(found(session, '$q z', `PARAMS 2 q ${text}`)).toBe('a');
+    expect(found(session, `"天 ${text} z"`)).toBe('a');
+  };
+  fc.assert(fc.property(textOf(PARTS), findsItself), { seed: 1, numRuns: 500 });
+});
+
+test('any query gives keys or an error', () => {
+  const syntax = [...'\\*%@:|"\'( )', "w'", '@t:', 'the'];
+  const answers = (query: string) => /^(?:-|[a-h]*$)/.test(found(PEOPLE, query));
+  fc.assert(fc.property(textOf([...PARTS, ...syntax]), answers), { seed: 1, numRuns: 1000 });
 });
 
 test('a wildcard inside text without blanks is refused, because it would find nothing', () => {

@@ -35,7 +35,8 @@ const LATER_OPTIONS: readonly (readonly [option: string, command: string])[] = [
 ];
 /** The options that a release knew only to refuse them. The tests of their commands hold those errors. */
 const REFUSED_BY_NAME: Readonly<Record<string, readonly string[]>> = {
-  'ft.search': ['HIGHLIGHT', 'SUMMARIZE'],
+  'ft.create': ['LANGUAGE', 'LANGUAGE_FIELD'],
+  'ft.search': ['HIGHLIGHT', 'SUMMARIZE', 'LANGUAGE'],
 };
 /** Each of these commands gets a new store, and every few large regions cost a garbage collection. */
 const SMALL_REGION_BYTES = 64 * 1024;

@@ -14,7 +14,6 @@ import type {
   StoreId,
   Term,
 } from '../../../base/units.ts';
-import { snowball } from '../../../stemmers/snowball.ts';
 import { encodeCommand } from '../../command.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import {
@@ -74,7 +73,9 @@ export const CONFIG: StoreConfig = {
   regionBytes: 64 * 1024,
   expiredPerEntryMax: 4,
   preimageBytesMax: 1024 * 1024,
-  stemmers: snowball,
+  stemmers() {
+    throw new Error('This store has no stemmers.');
+  },
   scripts: { engine: NO_ENGINE, ringOf: noScripts, ran() {}, log() {} },
 };
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeUtf8 } from '../../../../base/text.ts';
+import { snowball } from '../../../../stemmers/snowball.ts';
 import { Session } from '../../../apply/testing/fixture-queries.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { latin1 } from '../../../commands/arguments.ts';
@@ -8,7 +9,7 @@ import { latin1 } from '../../../commands/arguments.ts';
 const bytesOf = (text: string): string => latin1(encodeUtf8(text));
 
 function indexOf(texts: Record<string, string>, options = '', level = SINCE.packedIndexes) {
-  const session = new Session({}, level);
+  const session = new Session({ stemmers: snowball }, level);
   expect(session.run(bytesOf(`FT.CREATE i ${options}SCHEMA t TEXT u TEXT`))).toBe('+OK');
   for (const [key, text] of Object.entries(texts)) session.run(['HSET', key, 't', bytesOf(text)]);
   return session;
@@ -150,7 +151,7 @@ test("documents and queries are stemmed in the index's language, without English
 });
 
 test.each(['HASH', 'JSON'])('a document of the type %s may name its own language', (type) => {
-  const session = new Session({}, SINCE.packedIndexes);
+  const session = new Session({ stemmers: snowball }, SINCE.packedIndexes);
   const path = type === 'JSON' ? '$.' : '';
   session.run(`FT.CREATE i ON ${type} LANGUAGE_FIELD ${path}lang SCHEMA ${path}t AS t TEXT`);
   const set = (key: string, field: string, value: string) =>

@@ -255,8 +255,8 @@ export const MIXED_FEATURE_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/core/features/eviction/census.ts',
-        find: 'scope.spares(table, record)',
-        replace: 'scope.spares(state.tables[database]!, record)',
+        find: 'mayEvict(eviction, table, record)',
+        replace: 'mayEvict(eviction, state.tables[database]!, record)',
       },
     ],
   },

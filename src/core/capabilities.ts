@@ -210,6 +210,8 @@ const FIRST_LEVELS = {
   packedIndexes: 8,
   /** A group's quota may be up to 1 TiB instead of 16 GiB. */
   largeQuotas: 8,
+  /** The setting `cache-size`. A cache without it or `maxmemory` stays within the leader's memory. */
+  cacheSize: 8,
 };
 
 /** The first feature level that has each capability. */

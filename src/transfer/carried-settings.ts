@@ -29,7 +29,7 @@ export const SETTINGS_OF_REDIS: ReadonlyMap<string, Setting> = new Map(
 );
 
 export const EVICTS_AT_QUOTA =
-  'Without maxmemory Redis never evicts, but with this maxmemory-policy a cluster evicts at its quota';
+  'Without maxmemory Redis never evicts, but with this maxmemory-policy a cluster evicts at its quota, or when the cache fills its memory';
 
 export interface MemoryLimits {
   /** 0: there is no limit besides the quota. */

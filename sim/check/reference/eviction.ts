@@ -2,7 +2,8 @@
  * The operation EVICT and the limit of writes, following docs/internals/formats/entry.md.
  *
  * A replica that evicts a key outside the scope differs from this store. Apply trusts the leader to
- * spare the keys of leases, so this file checks the leader's choice.
+ * spare the keys of leases, so this file checks the leader's choice. `cache-size` only tells a leader when
+ * to evict, so a replica that refuses a write for it differs too.
  */
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { type Settings, STATUS } from '../../../src/core/types.ts';

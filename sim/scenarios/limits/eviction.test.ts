@@ -112,6 +112,75 @@ test('keys outside the scope push the cache out, and then get an error that says
   expect(client.count(names('j', 30, 41))).toBe(11);
 });
 
+test.each([
+  ['maxmemory-prefixes c:', 'job'],
+  ['maxmemory 0', 'bull:q'],
+])(
+  'with %s, cache-size holds beside a growing backlog, also under the next leader',
+  (scope, jobs) => {
+    const { scenario, leader, client, connect } = start(`maxmemory-policy allkeys-lru ${scope}`);
+    const cache = names('c', 0, 200);
+    client.fill(cache.slice(0, 80));
+    expect(client.say('CONFIG SET cache-size 5kb', 'CONFIG GET cache-size')).toBe(
+      'cache-size 5120',
+    );
+    client.fill(names(jobs, 0, 200));
+    expect(client.count(cache)).toBeOneOf([50, 51]);
+    const heir = scenario.others(leader)[1]!;
+    scenario.transfer(leader, heir);
+    scenario.until(() => scenario.leader() === heir);
+    scenario.converge();
+    const other = connect(heir);
+    other.fill([...cache.slice(80), ...names(jobs, 200, 300)]);
+    expect(other.count(cache)).toBeOneOf([50, 51]);
+    expect(other.count(names(jobs, 0, 300))).toBe(300);
+  },
+);
+
+test('a narrower scope evicts nothing for the keys that have left it, and a flush starts anew', () => {
+  const { client } = start('maxmemory-policy allkeys-lru cache-size 5000', {}, 1);
+  client.fill([...names('c', 0, 20), ...names('d', 0, 29)]);
+  client.say('CONFIG SET maxmemory-prefixes c: cache-size 3000');
+  client.fill(names('c', 20, 29));
+  expect(client.info('evicted_keys')).toBe(0);
+  client.say('FLUSHALL');
+  client.fill(names('c', 0, 29));
+  expect(client.info('evicted_keys')).toBe(0);
+  client.fill(names('c', 29, 60));
+  expect(client.count(names('c', 0, 60))).toBeOneOf([29, 30]);
+});
+
+test.each([
+  ['are spread', 'c', 100],
+  ['share a tag', '{c}', 102],
+])('cache-size is for all groups together, if the keys %s', (_, prefix, keyBytes) => {
+  const settings = { groupCount: 4 };
+  const { scenario, client } = start('maxmemory-policy allkeys-lru cache-size 6000', { settings });
+  scenario.pass(1_000);
+  client.fill(names(prefix, 0, 150));
+  scenario.pass(1_000);
+  const bytes = keyBytes * Number(client.say('DBSIZE'));
+  expect(bytes).toBeGreaterThan(5_500);
+  expect(bytes).toBeLessThanOrEqual(6_000);
+});
+
+test('a cache that has only a policy stays within the memory, and one with maxmemory need not', () => {
+  const { scenario, leader, client } = start('maxmemory-policy allkeys-lru', {}, 1);
+  // The slab's smallest pages would fill so small a memory, so only the cache is told of it.
+  const node = scenario.state(leader);
+  Object.assign(node, { config: { ...node.config, storeMemoryBytesMax: 8_000 } });
+  client.fill(names('c', 0, 150));
+  expect(client.count(names('c', 0, 150))).toBeOneOf([69, 70]);
+  client.say('CONFIG SET maxmemory 20000');
+  client.fill(names('d', 0, 100));
+  expect(Number(client.say('DBSIZE'))).toBeGreaterThan(168);
+});
+
+test('cache-size needs feature level 8', () => {
+  const { client } = start('maxmemory 0', { settings: { featureLevel: 7 } }, 1);
+  expect(client.say('CONFIG SET cache-size 1mb')).toMatch(/^ERR/);
+});
+
 test('a lease and its keys stay, also those from before eviction was on', () => {
   const { client } = start('maxmemory 0', {}, 1);
   const token = client.say('LEASE GRANT lock 600000');

@@ -1,12 +1,13 @@
 /**
  * In most runs, the cluster is a cache too. An operator keeps `maxmemory` near the size of the
- * data, and Redis clients use keys inside and outside the scope of eviction, some of them under a lease.
+ * data, often sets `cache-size` too, and Redis clients use keys inside and outside the scope of eviction, some of them under a lease.
  *
  * The scope may also hold the keys of combined-features.ts and mixed-features.ts. No other client's key is
  * in it, so every other check also shows that such keys stay. Only at the end of a run is there no scope.
  * The reference store judges each eviction (check/reference/eviction.ts).
  */
 
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { evictionOf } from '../../../src/core/features/eviction/eviction.ts';
@@ -28,6 +29,7 @@ const INTERVALS_MS = [0, 15, 40, 100];
 const OPERATOR_MS = 400;
 const REQUESTS_MAX = 1_000;
 const CLIENTS = 2;
+const CACHE_SIZES = [0, 0, 0, 500, 3_000, 10_000];
 const KEYS = 120;
 const DATABASE = 7;
 
@@ -60,6 +62,7 @@ const LINES = [
 export class CacheClients {
   readonly #scenario: Scenario;
   readonly #stream: Stream;
+  readonly #sizes: Stream;
   readonly #callers: (Caller | null)[] = new Array(CLIENTS).fill(null);
   #requests = 0;
   #isOver = false;
@@ -68,6 +71,7 @@ export class CacheClients {
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
     this.#stream = scenario.world.streams.stream('cache');
+    this.#sizes = scenario.world.streams.stream('cache-size');
   }
 
   start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
@@ -121,7 +125,10 @@ export class CacheClients {
     } else if (isOff || stream.permille(isStuck ? 800 : 200)) {
       const bytes = Math.max(...groups.map(({ store }) => logicalBytes(store)));
       const share = Math.max(1_000, bytes + stream.pick([-2_000, 3_000, 3_000, 6_000, 6_000]));
-      this.#change(this.#settingsFor(stream.permille(100) ? 0 : share, stream.pick(SCOPES)));
+      const changes = this.#settingsFor(stream.permille(100) ? 0 : share, stream.pick(SCOPES));
+      if (settings.featureLevel >= SINCE.cacheSize)
+        changes.push({ name: 'cacheSize', value: this.#sizes.pick(CACHE_SIZES) });
+      this.#change(changes);
     }
   }
 

@@ -36,6 +36,7 @@ const VALID: readonly Choice[] = [
 const INVALID: readonly Choice[] = [
   ['quota', [0, 2 ** 41]],
   ['maxmemory', [2 ** 50]],
+  ['cache-size', [-1]],
   ['etcd-reserve', [2 ** 50]],
   ['maxclients', [0, 16_001, '']],
   ['cluster-name', ['a b', 'n'.repeat(64)]],

@@ -12,6 +12,8 @@
  * 4. If the group exceeds its share and a whole round finds no victim, the log says that the cache is
  *    exhausted (core/features/eviction/eviction.ts).
  * 5. etcd's history evicts nothing, and its unused reserve lowers the quota (core/features/etcd/share.ts).
+ * 6. The leader also keeps the keys that may be evicted within their own size (size.ts). That never
+ *    makes the cache exhausted.
  */
 
 import { takeFirst } from '../../base/lists.ts';
@@ -29,6 +31,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { hasSpaceFor } from '../storage/disk-space.ts';
+import { cacheLimitBytes } from './size.ts';
 import { Evictor, type InFlight } from './state.ts';
 import type { CacheView } from './view.ts';
 
@@ -38,6 +41,8 @@ const EXTRA_BYTES_MAX = 256 * 1024;
 const SAMPLE = { CAREFUL: 8, BUSY: 3, HASTY: 2 } as const;
 /** A leader is busy if it must evict this fast. */
 const BUSY_BYTES_PER_MS = 8 * 1024;
+/** Eviction is urgent once the cache has this multiple of its size. */
+const URGENT_SIZE = 9 / 8;
 const VISIT_WORK = 32;
 /** An entry ends after this many bytes of victims. */
 const LIST_BYTES_MAX = 2 * 1024 * 1024;
@@ -136,7 +141,13 @@ function makeRoom(node: CacheView, group: Group, evictor: Evictor, coming: Comin
   // While the cache is exhausted, apply refuses writes beyond the target too.
   const excess = Math.max(keptBytes - target, expected - (wasExhausted ? target : ceiling));
   evictor.isOver &&= storedBytes > target;
-  if (excess <= 0 && !wasExhausted) return;
+  const { census } = eviction;
+  const size = census.isMetering
+    ? cacheLimitBytes(node, store.settings!)
+    : Number.POSITIVE_INFINITY;
+  const cacheBytes = census.meteredBytes - evictor.freedBytes;
+  const wanted = Math.max(excess, cacheBytes - size);
+  if (wanted <= 0 && !wasExhausted) return;
   if (!eviction.leased.isKnown || !hasSpaceFor(node, coming.entryBytes)) return;
   // The catalog must not be read in the middle of an entry. Apply checks this too.
   if (store.paused === null && isClosed(store)) return;
@@ -146,10 +157,10 @@ function makeRoom(node: CacheView, group: Group, evictor: Evictor, coming: Comin
   if (isOver && !evictor.isOver) endBackOff(evictor);
   evictor.isOver = isOver;
   const victims = new Victims();
-  if (excess > 0 && !isBackingOff(node, group, evictor)) {
-    const extra = Math.min(target / EXTRA_SHARE, EXTRA_BYTES_MAX);
-    const needs = { wanted: excess + extra, urgent: expected - quotaBytes };
-    choose(node, group, { evictor, victims }, needs);
+  if (wanted > 0 && !isBackingOff(node, group, evictor)) {
+    const extra = Math.min(Math.min(target, size) / EXTRA_SHARE, EXTRA_BYTES_MAX);
+    const urgent = Math.max(expected - quotaBytes, cacheBytes - URGENT_SIZE * size);
+    choose(node, group, { evictor, victims }, { wanted: wanted + extra, urgent });
   }
   const hasNone = evictor.sweep.chosen.size === 0 && excess > 0;
   const isExhausted = hasNone && (wasExhausted || (isOver && evictor.backOff?.isFinal === true));

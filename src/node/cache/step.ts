@@ -1,12 +1,13 @@
 /** The turn's step for the cache. state.ts has the overview. */
 
-import { clientKeys } from '../../core/engine/totals.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
 import { evictionOf, renewUses } from '../../core/features/eviction/eviction.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { evictExcess, visitsLeft } from './evictor.ts';
 import { shareReads } from './shared-reads.ts';
+import { sharedBytes } from './size.ts';
 import type { CacheView, HotKeysView } from './view.ts';
 
 /** The interval between two visits of all groups: BUSY while keys are being read, and IDLE otherwise. */
@@ -14,8 +15,11 @@ const VISIT_MS = { BUSY: 25, IDLE: 200 } as const;
 /** The shortest interval between two surveys of leased keys. It grows by 1 ms for each 100 keys. */
 const SURVEY_MS_MIN = 10_000;
 const KEYS_PER_SURVEY_MS = 100;
-/** A census is in no hurry, so it takes only this part of a turn's visits. */
-const CENSUS_SHARE = 32;
+/** A census takes only this part of a turn's visits, which is larger while eviction waits for it. */
+const CENSUS_SHARE = { CALM: 32, AWAITED: 4 } as const;
+
+/** The groups that are not metered hold at most this share of what the memory allows a cache. */
+const UNMETERED_SHARE = 1 / 8;
 
 /** Collects reads, and advances eviction, surveys and the census. Call it after apply. */
 export function serveCache(node: CacheView): void {
@@ -78,6 +82,15 @@ function beginSurveys({ cache, groups, now }: CacheView): void {
   cache.surveyAt = now + SURVEY_MS_MIN + keys / KEYS_PER_SURVEY_MS;
 }
 
+/** Metering costs each write a little, so a cache that only the memory limits does without it while far from that. */
+function needsMeter(node: CacheView, { store }: Group): boolean {
+  const settings = store.settings!;
+  if (settings.named.cacheSize > 0) return true;
+  return (
+    logicalBytes(store) * node.groups.length > UNMETERED_SHARE * sharedBytes(node, settings, 1)
+  );
+}
+
 /** Does one group's background work, and returns when the group has more to do. */
 function serveGroup(node: CacheView, group: Group): number {
   const { paused } = group.store;
@@ -88,9 +101,11 @@ function serveGroup(node: CacheView, group: Group): number {
   if (leased.isSurveying && paused === null && visitsLeft(node) > 0) {
     node.cache.visitedKeys += leased.continueSurvey(visitsLeft(node) / 4);
   }
+  if (paused === null && (census.isMetering || needsMeter(node, group))) census.meter();
   const dueAt = evictExcess(node, group);
   if (paused === null && visitsLeft(node) > 0) {
-    node.cache.visitedKeys += census.advance(node.now, visitsLeft(node) / CENSUS_SHARE);
+    const share = census.isAwaited ? CENSUS_SHARE.AWAITED : CENSUS_SHARE.CALM;
+    node.cache.visitedKeys += census.advance(node.now, visitsLeft(node) / share);
   }
   return leased.isSurveying || census.isRunning ? node.now + 1 : dueAt;
 }

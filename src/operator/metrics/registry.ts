@@ -304,6 +304,11 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     () => settingsOf(node)?.named.maxmemory ?? 0,
   );
   gauge(
+    'apex_cache_bytes',
+    "The data of this node's replicas that may be evicted, which the setting cache-size limits.",
+    total(({ store }) => evictionOf(store)?.census.evictableBytes ?? 0),
+  );
+  gauge(
     'apex_evicting_groups',
     "The number of this node's replicas whose maxmemory-policy allows eviction.",
     total(({ store }) => Number(evictionOf(store) !== null)),

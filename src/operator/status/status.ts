@@ -71,6 +71,7 @@ function settingsStatus(node: StatusFacts): SettingsStatus | null {
   const { tagPatterns, spreadPrefixes, clusterName, redeliverPrefixes } = named;
   const eviction = {
     maxmemory: named.maxmemory,
+    ...(named.cacheSize > 0 && { cacheSize: named.cacheSize }),
     policy: named.maxmemoryPolicy,
     prefixes: named.maxmemoryPrefixes,
     databases: named.maxmemoryDatabases,

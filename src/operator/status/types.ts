@@ -55,6 +55,8 @@ export interface SettingsStatus {
 export interface EvictionStatus {
   /** The memory limit of the whole cluster. 0: the quota is the limit. */
   readonly maxmemory: number;
+  /** The limit of the keys that may be evicted, if it is set. */
+  readonly cacheSize?: number;
   readonly policy: string;
   readonly prefixes: readonly string[];
   readonly databases: readonly number[];

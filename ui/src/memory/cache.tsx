@@ -57,7 +57,7 @@ export function Cache({ view }: { view: ClusterView }) {
   const earlier = useEarlier(view, RECENT_MS);
   const { settings } = view;
   if (settings?.eviction === undefined) return null;
-  const { maxmemory, policy } = settings.eviction;
+  const { maxmemory, cacheSize, policy } = settings.eviction;
   const limit = limitOf(settings);
   const used = storedBytes(view);
   const all = countsOf(view, null);
@@ -75,6 +75,12 @@ export function Cache({ view }: { view: ClusterView }) {
           <dd>
             {size(limit)} <small>{limit === maxmemory ? 'maxmemory' : 'the quota'}</small>
           </dd>
+          {cacheSize !== undefined && (
+            <>
+              <dt>Cache size</dt>
+              <dd>{size(cacheSize)}</dd>
+            </>
+          )}
           <dt>May evict</dt>
           <dd>
             <Scope eviction={settings.eviction} />
@@ -107,8 +113,9 @@ export function Cache({ view }: { view: ClusterView }) {
       </div>
       <p class="hint">
         The fill leaves out what can be evicted or compacted, and writes fail at 100 %. The counts
-        start with the nodes. <code>kv config set</code> changes <code>maxmemory</code> and its{' '}
-        <code>-policy</code>, <code>-prefixes</code> and <code>-databases</code>.
+        start with the nodes. <code>kv config set</code> changes <code>cache-size</code>, and{' '}
+        <code>maxmemory</code> and its <code>-policy</code>, <code>-prefixes</code> and{' '}
+        <code>-databases</code>.
       </p>
     </Card>
   );

@@ -81,6 +81,7 @@ function warningOf([{ key }, before]: Assignment, after: unknown): string | null
   if (key === 'maxmemoryPolicy' && before === 'noeviction')
     return 'The cluster will delete keys when it is full.';
   const isLower = Number(after) > 0 && (before === 0 || Number(after) < Number(before));
+  if (isLower && key === 'cacheSize') return 'If the cache holds more than this, keys are evicted.';
   if (!isLower || key !== 'maxmemory') return null;
   return 'If more than this is stored, keys are evicted or writes are refused.';
 }

@@ -65,6 +65,11 @@ export interface HashedKey {
 
 type StoredKey = HashedKey & { readonly address: number };
 
+/** Hears of each record that joins a table (1) or leaves it (-1). Its hash is in the table's `hashHigh`. */
+export interface Meter {
+  count(table: Table, address: number, sign: number): void;
+}
+
 export class Table {
   readonly slab: Slab;
   readonly database: number;
@@ -97,6 +102,8 @@ export class Table {
   hashLow = ZERO_DOUBLE;
   slot = 0;
   address = 0;
+  /** It is local to the replica, and must change nothing in the store. */
+  meter: Meter | null = null;
   readonly largeKeys = new LargeKeys();
   readonly #deadlines: Deadlines;
   readonly #leaseDeadlines: Deadlines;
@@ -318,12 +325,14 @@ export class Table {
     this.#turnTo(key);
     this.#changeDigest(key.address, -1);
     this.#discountBytes -= this.#share.discountBytes;
+    this.meter?.count(this, key.address, -1);
   }
 
   closeRecord(key: StoredKey): void {
     this.#turnTo(key);
     this.#changeDigest(key.address, 1);
     this.#discountBytes += this.#share.discountBytes;
+    this.meter?.count(this, key.address, 1);
   }
 
   #turnTo({ hashHigh, hashLow }: StoredKey): void {
@@ -493,6 +502,7 @@ export class Table {
     if (heldElements > 0) this.heldElements += sign * heldElements;
     if (isTyped) this.#countTyped(sign);
     if (storedBytes >= LARGE_BYTES) this.largeKeys.count(this.slab, address, storedBytes, sign);
+    this.meter?.count(this, address, sign);
   }
 
   #countTyped(sign: number): void {

@@ -15,7 +15,7 @@ import type { StoreState } from '../../engine/state.ts';
 import { clientKeys } from '../../engine/totals.ts';
 import type { NamedSettings } from '../../named-settings.ts';
 import { maxMemoryShare } from '../../settings.ts';
-import { CATALOG_GROUP } from '../../types.ts';
+import { CATALOG_GROUP, type Settings } from '../../types.ts';
 import { Census } from './census.ts';
 import { LeasedKeys } from './leased-keys.ts';
 import { Scope } from './scope.ts';
@@ -69,6 +69,8 @@ export function renewEviction(state: StoreState, before = state.settings): void 
   const settings = state.settings!;
   const { quotaBytes, groupCount, named } = settings;
   if (before !== settings) cache.eviction?.census.restart();
+  if (before !== null && meteringOf(before) !== meteringOf(settings))
+    cache.eviction?.census.stopMetering();
   const hasKeys = groupCount === 1 || state.config.group !== CATALOG_GROUP;
   const share = maxMemoryShare(settings, state.config.group);
   const shareBytes = hasKeys && share > 0 ? Math.min(share, quotaBytes) : quotaBytes;
@@ -78,6 +80,16 @@ export function renewEviction(state: StoreState, before = state.settings): void 
   state.targetBytes = shareBytes;
   renewUses(state);
 }
+
+/** The settings that decide whether a census meters, and which keys. */
+const meteringOf = ({ named }: Settings): string =>
+  JSON.stringify([
+    named.cacheSize > 0,
+    named.maxmemory > 0,
+    named.maxmemoryPolicy,
+    named.maxmemoryPrefixes,
+    named.maxmemoryDatabases,
+  ]);
 
 /** Call it when the store's eviction has changed, or to change `hot`. */
 export function renewUses(state: StoreState, hot = cacheOf(state).uses?.hot ?? null): void {

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Replica } from '../../apply/testing/fixture.ts';
 import { reply } from '../../apply/testing/fixture-words.ts';
@@ -56,6 +57,36 @@ test('the figure follows writes after a rest, and settings at once', () => {
   reply(replica, 'EVICTION SET maxmemory-prefixes j');
   expect(counted(replica, 1001).pinnedBytes).toBe(300);
 });
+
+test.each(['maxmemory-prefixes c:', 'maxmemory-databases 0', 'maxmemory-policy volatile-lru'])(
+  'under %s, a metering census follows all writes, also while it walks',
+  (scope) => {
+    const writes = [
+      ...['SET _ v', `SET _ ${VALUE} EX 100`, 'DEL _', 'HSET _ f v', `HSET _ g ${VALUE}`],
+      ...['HDEL _ g', 'RPUSH _ v', 'LPOP _', 'APPEND _ v', 'EXPIRE _ 100', 'PERSIST _'],
+      ...['RENAME _ c:0', 'MOVE _ 1', 'INCR _'],
+    ];
+    const key = fc.tuple(fc.constantFrom('c:', 'j:'), fc.nat(5)).map((it) => it.join(''));
+    const step = fc.tuple(fc.constantFrom(...writes), key, fc.nat(8));
+    const property = fc.property(fc.array(step, { minLength: 30 }), (steps) => {
+      const replica = Replica.formed({ featureLevel: 8, quotaBytes: QUOTA });
+      reply(replica, `EVICTION SET ${LRU} ${scope}`);
+      const { census } = evictionOf(replica.state)!;
+      census.meter();
+      counted(replica);
+      for (const [at, [line, name, visits]] of steps.entries()) {
+        reply(replica, line.replace('_', name), line.replace('_', name));
+        census.meter();
+        census.advance(1000 * at, visits);
+      }
+      counted(replica);
+      const copy = replica.restored();
+      counted(copy);
+      expect(census.meteredBytes).toBe(evictionOf(copy.state)!.census.evictableBytes);
+    });
+    fc.assert(property, { numRuns: 20 });
+  },
+);
 
 test('a group that follows another server evicts nothing, and has the whole quota', () => {
   const replica = filled(LRU);

@@ -1,0 +1,44 @@
+/**
+ * How much the keys that may be evicted can take (ADR 0068). Only leaders act on it, and apply
+ * refuses no write for it.
+ *
+ * 1. `cache-size` is for all groups together. A node that holds only some of them has their part of it.
+ * 2. Without that setting and `maxmemory`, the size follows from the node's memory. Otherwise a cache
+ *    would fill the quota on disk, and most of its hits would be slow.
+ * 3. The groups of a node share the size, and the largest caches shrink first. So a cache whose keys
+ *    lie in one group, such as the home group, gets the room that the others do not use.
+ */
+import { SINCE } from '../../core/capabilities.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
+import type { Settings } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
+
+/** The rest of the stores' memory is for waste, and for the keys that must stay. */
+const MEMORY_SHARE = 7 / 8;
+
+/** What so many replicas with caches may hold together on this node (rules 1 and 2). */
+export function sharedBytes({ config }: CommonView, settings: Settings, replicas: number): number {
+  const { named, groupCount, featureLevel } = settings;
+  if (named.cacheSize > 0) return (named.cacheSize * replicas) / dataGroupCount(groupCount);
+  const hasOnlyPolicy = named.maxmemory === 0 && featureLevel >= SINCE.cacheSize;
+  return hasOnlyPolicy ? MEMORY_SHARE * config.storeMemoryBytesMax : Number.POSITIVE_INFINITY;
+}
+
+/** The size above which a group's cache must shrink now (rule 3). */
+export function cacheLimitBytes(node: CommonView, settings: Settings): number {
+  const sizes: number[] = [];
+  for (const { store } of node.groups) {
+    const eviction = evictionOf(store);
+    if (eviction !== null) sizes.push(eviction.census.meteredBytes);
+  }
+  sizes.sort((left, right) => left - right);
+  let leftBytes = sharedBytes(node, settings, sizes.length);
+  let sharers = sizes.length;
+  for (const bytes of sizes) {
+    if (sharers === 1 || bytes * sharers > leftBytes) break;
+    leftBytes -= bytes;
+    sharers--;
+  }
+  return leftBytes / sharers;
+}

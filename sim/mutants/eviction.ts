@@ -16,6 +16,19 @@ export const EVICTION_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'CACHESIZE1',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'cache-size counts the keys that must stay too',
+    edits: [
+      {
+        file: 'src/core/features/eviction/census.ts',
+        find: '    if (!mayEvict(this.#cache.eviction!, table, this.#record)) return;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
     id: 'EVICT2',
     tier: 'directed',
     violates: ['SMS'],

@@ -14,6 +14,10 @@ const STEP_US = 50_000;
 export function closeRun(scenario: Scenario, mixed: MixedFeatures, cache: CacheClients): void {
   const { cluster, reachable } = scenario;
   mixed.playRound({ mayFlush: false });
+  for (let waitedMs = 0; !cache.shrinkToSize(); waitedMs += EVICTING_MS) {
+    scenario.check(waitedMs < cluster.config.livenessMsMax, 'a cache stays above its cache-size');
+    scenario.pass(EVICTING_MS);
+  }
   const before = cache.evictedKeys;
   cache.evictWithoutScope();
   scenario.pass(EVICTING_MS);

@@ -17,6 +17,7 @@ import {
   NEVER,
   nextDeadlineOf,
   type Place,
+  quotaOf,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
 import type { ReferenceStore } from './store.ts';
@@ -90,6 +91,22 @@ const isLeased = ({ keys }: ReferenceStore, { database, key, revision }: Victim)
     ([{ value }, place]) =>
       place.database === database && value instanceof Lease && value.attached.get(key) === revision,
   );
+
+/**
+ * What `cache-size` counts at least, if the scope is this prefix. A leader may still spare the keys of a
+ * lease that has ended, which the workload gives the value `leased`.
+ */
+export function cacheBytesOf({ keys, settings, time }: ReferenceStore, prefix: string): number {
+  let bytes = 0;
+  for (const database of keys.databases.slice(0, DATABASES)) {
+    for (const [key, stored] of database) {
+      const { value } = stored;
+      const mayStay = value instanceof Lease || value === 'leased' || nextDeadlineOf(stored) < time;
+      if (key.startsWith(prefix) && !mayStay) bytes += quotaOf(key, value, settings.featureLevel);
+    }
+  }
+  return bytes;
+}
 
 export function evict(store: ReferenceStore, value: string): Answer {
   const decoded = victimsIn(value);

@@ -64,7 +64,7 @@ test.each(['leader', 'follower'])('requirepass at a %s locks out all but its sen
     '-ERR Use CONFIG SET requirepass\r\n',
   ]);
   expect(admin.ask('CONFIG SET requirepass two')).toEqual([OK]);
-  expect(admin.ask('CONFIG SET requirepass three quota 17gb')[0]).toMatch(/^-ERR .*'quota'/);
+  expect(admin.ask('CONFIG SET requirepass three quota 1025gb')[0]).toMatch(/^-ERR .*'quota'/);
   scenario.converge();
   expect(connect().ask('GET k', 'AUTH one', 'AUTH two').join()).toMatch(
     /^-NOAUTH.*-WRONGPASS.*\+OK/s,

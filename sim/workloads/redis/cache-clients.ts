@@ -16,6 +16,7 @@ import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { dataGroupCount } from '../../../src/core/router/ring.ts';
 import { encodeChanges } from '../../../src/core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../../src/core/types.ts';
+import { cacheBytesOf } from '../../check/reference/eviction.ts';
 import { newestLeader } from '../../run/membership.ts';
 import { recur } from '../../run/recur.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
@@ -30,6 +31,7 @@ const OPERATOR_MS = 400;
 const REQUESTS_MAX = 1_000;
 const CLIENTS = 2;
 const CACHE_SIZES = [0, 0, 0, 500, 3_000, 10_000];
+const LAST_SIZE = 1_000;
 const KEYS = 120;
 const DATABASE = 7;
 
@@ -66,7 +68,7 @@ export class CacheClients {
   readonly #callers: (Caller | null)[] = new Array(CLIENTS).fill(null);
   #requests = 0;
   #isOver = false;
-  #hasScope = true;
+  #isOperating = true;
 
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
@@ -85,7 +87,7 @@ export class CacheClients {
     });
     // An earlier change may still commit after the end, so the operator stays.
     recur({ ...timing, meanMs: OPERATOR_MS }, () => {
-      if (!this.#hasScope) return 'over';
+      if (!this.#isOperating) return 'over';
       this.#operate();
       return 'again';
     });
@@ -102,12 +104,29 @@ export class CacheClients {
     return groups.reduce((sum, group) => sum + (cluster.reference(group)?.evictedKeys ?? 0), 0);
   }
 
+  /** Asks for a `cache-size` below the size of the cache. Returns whether the reference stores are within it. */
+  shrinkToSize(): boolean {
+    const { groups, cluster } = this.#scenario;
+    const stores = groups.flatMap((group) => cluster.reference(group) ?? []);
+    if (stores.some(({ settings }) => settings.featureLevel < SINCE.cacheSize)) return true;
+    this.#isOperating = false;
+    if (stores.every((store) => cacheBytesOf(store, 'cache:') <= LAST_SIZE)) return true;
+    this.#change([
+      { name: 'cacheSize', value: LAST_SIZE },
+      { name: 'maxmemory', value: 0 },
+      { name: 'maxmemoryPolicy', value: 'allkeys-lru' },
+      { name: 'maxmemoryPrefixes', value: ['cache:'] },
+      { name: 'maxmemoryDatabases', value: [] },
+    ]);
+    return false;
+  }
+
   /** From now on any key may be evicted, and `maxmemory` is below the size of the data. */
   evictWithoutScope(): void {
     const { groups, cluster } = this.#scenario;
     const bytes = Math.max(...groups.map((it) => cluster.reference(it)?.keys.logicalBytes ?? 0));
     const share = Math.ceil(bytes * this.#stream.pick([0.2, 0.5, 0.9]));
-    this.#hasScope = false;
+    this.#isOperating = false;
     this.#change(this.#settingsFor(share, { prefixes: [], databases: [] }));
   }
 

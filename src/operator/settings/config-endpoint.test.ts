@@ -49,7 +49,7 @@ test('a follower names the leader', async () => {
 
 test.each([
   ['{"quota":0}'],
-  ['{"quota":17179869185}'],
+  ['{"quota":1099511627777}'],
   ['{"quota":"much"}'],
   ['{"durability":"none"}'],
   ['{"clusterId":1}'],

@@ -99,7 +99,7 @@ test('CONFIG SET and the commands that it sends give no way around the rights to
     'groups 2',
     'timeout x',
     'timeout 1 timeout 2',
-    'quota 99999999999',
+    'quota 9999999999999',
   ];
   expect(marks(...invalid.map((it) => `SETTINGS SET ${it}`))).toBe('ERR ERR ERR ERR ERR');
   expect(admin.ask('SETTINGS GET timeout', 'SETTINGS GET replicas')).toEqual([

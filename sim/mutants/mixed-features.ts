@@ -109,8 +109,8 @@ export const MIXED_FEATURE_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/core/features/search/index/search-indexes.ts',
-        find: 'this.#addBytes(tree.totalsOf(index).vectorBytes);',
-        replace: 'this.#addBytes(0);',
+        find: 'this.#addBytes(vectorBytes + correctionBytes);',
+        replace: 'this.#addBytes(correctionBytes);',
       },
     ],
   },
@@ -122,8 +122,8 @@ export const MIXED_FEATURE_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/core/features/search/index/search-indexes.ts',
-        find: 'if (hashHigh !== null && hashHigh >= this.builtOf(definition)) continue;',
-        replace: 'if (hashHigh === null || hashHigh >= this.builtOf(definition)) continue;',
+        find: 'if (held === null) continue;',
+        replace: 'if (held === null || hashHigh === null) continue;',
       },
     ],
   },

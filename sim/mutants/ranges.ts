@@ -23,8 +23,8 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/core/features/search/index/update.ts',
-        find: 'if (!terms.has(term)) tree.delete',
-        replace: 'if (terms.size === 0) tree.delete',
+        find: 'if (!terms.has(term)) put(term, null)',
+        replace: 'if (terms.size === 0) put(term, null)',
       },
     ],
   },

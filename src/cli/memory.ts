@@ -64,12 +64,22 @@ function memoryText(survey: Survey, form: OutputForm, isLargest: boolean): strin
   if (isLargest) return largest;
   const prefixes = textIn(form, prefixesOf(survey, form));
   if (form !== 'table') return prefixes;
-  const { trees, otherBytes } = survey;
-  const others = `\netcd's keys, scripts and the cluster's own records take ${sizeText(otherBytes)}.\n`;
-  return (
-    (trees.length === 0 ? 'No keys.\n' : `${prefixes}\n${largest}`) + (otherBytes ? others : '')
-  );
+  const { trees, indexes, otherBytes } = survey;
+  const parts = trees.length === 0 ? ['No keys.\n'] : [prefixes, largest];
+  if (indexes.largest.length > 0) parts.push(textIn(form, indexesOf(survey)));
+  if (indexes.bytes > 0) parts.push(`All search indexes take ${sizeText(indexes.bytes)}.\n`);
+  if (otherBytes > 0)
+    parts.push(
+      `etcd's keys, scripts and the cluster's own records take ${sizeText(otherBytes)}.\n`,
+    );
+  return parts.join('\n');
 }
+
+const indexesOf = ({ indexes: { largest } }: Survey): Listing => ({
+  columns: [column('SEARCH INDEX'), column('MEMORY', true)],
+  rows: largest.map(({ name, bytes }) => [shown(name), sizeText(bytes)]),
+  items: largest,
+});
 
 const shown = (key: string): string => printable(decodeKey(key));
 

@@ -38,10 +38,14 @@ export const isEvicting = (it: Group): boolean =>
 export const isExhausted = ({ keys }: Group): boolean => keys.databases[CATALOG]!.has(RECORD);
 
 export function limitOf(it: Group & Pick<ReferenceStore, 'isRestoring' | 'refusesWrites'>): number {
+  const isLifted = it.isRestoring || it.refusesWrites || (isEvicting(it) && !isExhausted(it));
+  return isLifted ? it.settings.quotaBytes : shareOf(it);
+}
+
+/** The group's part of `maxmemory`, or else its quota. */
+export function shareOf(it: Group): number {
   const { quotaBytes, groupCount, named } = it.settings;
-  if (it.isRestoring || it.refusesWrites) return quotaBytes;
-  if (named.maxmemory === 0 || !hasKeys(it) || (isEvicting(it) && !isExhausted(it)))
-    return quotaBytes;
+  if (named.maxmemory === 0 || !hasKeys(it)) return quotaBytes;
   const isHome = it.group === 1 && named.spreadPrefixes !== '';
   const hasAll = isHome && it.settings.featureLevel >= SINCE.homeMaxmemory;
   return Math.min(

@@ -9,14 +9,27 @@
 
 import { UNMETERED } from '../../../src/core/budget/meter.ts';
 import { spanOf } from '../../../src/core/commands/collection.ts';
+import { marginOf } from '../../../src/core/engine/quota/margin-size.ts';
 import { JSON_TYPE } from '../../../src/core/features/json/document.ts';
 import {
   readSearchCatalog,
   type SearchCatalog,
+  writeSearchCatalog,
 } from '../../../src/core/features/search/definitions/catalog.ts';
-import type { Definition } from '../../../src/core/features/search/definitions/definition.ts';
+import {
+  type Definition,
+  FORMAT,
+} from '../../../src/core/features/search/definitions/definition.ts';
 import type { Source } from '../../../src/core/features/search/definitions/reader.ts';
 import { analyze, type Outcome } from '../../../src/core/features/search/index/analysis.ts';
+import { packedPositions } from '../../../src/core/features/search/index/blocks.ts';
+import { documentValue, headOf, KIND } from '../../../src/core/features/search/index/cells.ts';
+import {
+  NOT_BUILT,
+  type Progress,
+  progressFor,
+} from '../../../src/core/features/search/index/progress.ts';
+import { firstPlain, packedFormOf } from '../../../src/core/features/search/index/rebuild.ts';
 import { snowball } from '../../../src/stemmers/snowball.ts';
 import { bytesOf } from './commands.ts';
 import { COMPLETE } from './indexes.ts';
@@ -34,7 +47,6 @@ import type { DocumentModel } from './words/json.ts';
 
 /** The id of the index, the kind of the cell, and the overhead of every cell. */
 const CELL_BYTES = 2 + 1 + 24;
-const TOTALS_BYTES = CELL_BYTES + 24;
 /** Search indexes came with this feature level. */
 const LEVEL = 7;
 
@@ -68,24 +80,36 @@ export function outcomeOf(definition: Definition, value: Value, time: number): O
   return analyze(definition, source, UNMETERED).next().value as Outcome;
 }
 
-const countedBytes = ({ length }: string): number =>
-  length + (length < 128 ? 1 : length < 2 ** 14 ? 2 : 3);
-
-function bytesOfKey(key: string, outcome: Outcome): number {
+/** Adds the terms that have a list of blocks to `listed`, because each of those counts once. */
+function bytesOfKey(key: string, outcome: Outcome, listed: Set<string> | null): number {
   if (outcome === null) return 0;
   if (typeof outcome === 'string') return CELL_BYTES + key.length + outcome.length;
-  let bytes = CELL_BYTES + key.length + 4 + (CELL_BYTES + 4 + 12 + countedBytes(key));
+  let bytes = CELL_BYTES + key.length + 4 + (CELL_BYTES + 4 + documentValue(key, outcome).length);
   for (const [term, value] of outcome.terms) {
-    bytes += CELL_BYTES - 1 + term.length + 4 + value.length + countedBytes(term);
+    if (listed === null || term[0] === KIND.NUMBER) {
+      bytes += CELL_BYTES - 1 + term.length + 4 + value.length;
+      continue;
+    }
+    if (!listed.has(term)) bytes += CELL_BYTES + term.length + 8;
+    listed.add(term);
+    bytes += 2 + packedPositions(value).length;
   }
   return bytes + outcome.vectorBytes;
 }
 
+/** How much the group may hold: its quota, and what it holds without evicting or refusing. */
+export interface Room {
+  readonly usedBytes: number;
+  readonly quotaBytes: number;
+  readonly targetBytes: number;
+}
+
 export class ReferenceSearch {
   readonly #keys: KeySpace;
-  /** By the id of an index. A new one has no entry. */
-  readonly #built = new Map<number, number>();
-  readonly #outcomes = new WeakMap<Definition, WeakMap<Model, Outcome>>();
+  /** By the head of an index. A new one has no entry. */
+  readonly #progress = new Map<string, Progress>();
+  /** By an index, and by the number of attributes with which it holds a key. */
+  readonly #outcomes = new WeakMap<Definition, WeakMap<Model, Outcome[]>>();
   #bytes = 0;
 
   constructor(keys: KeySpace) {
@@ -94,17 +118,8 @@ export class ReferenceSearch {
 
   /** Brings the key space's logical bytes up to date. */
   recount(): void {
-    const keys = this.#keys;
-    let bytes = 0;
-    for (const index of this.#indexes()) {
-      bytes += TOTALS_BYTES;
-      for (const [{ value }, { database, key }] of keys.collections) {
-        if (database !== 0 || !isCovered(index, key, value)) continue;
-        if (this.#upperOf(key) >= (this.#built.get(index.id) ?? 0)) continue;
-        bytes += bytesOfKey(key, this.#outcomeOf(index, value as Model));
-      }
-    }
-    keys.logicalBytes += bytes - this.#bytes;
+    const bytes = this.#catalog().indexes.reduce((sum, index) => sum + this.#bytesOf(index), 0);
+    this.#keys.logicalBytes += bytes - this.#bytes;
     this.#bytes = bytes;
   }
 
@@ -115,18 +130,49 @@ export class ReferenceSearch {
 
   /** The same between requests, when nothing can be undone. It forgets the builds of dropped indexes. */
   settle(): void {
-    const ids = this.#indexes().map(({ id }) => id);
-    for (const id of [...this.#built.keys()]) if (!ids.includes(id)) this.#built.delete(id);
+    const { indexes } = this.#catalog();
+    const old = firstPlain(this.#catalog());
+    const heads = [...indexes, ...(old ? [packedFormOf(old)] : [])].map(headOf);
+    for (const head of this.#progress.keys())
+      if (!heads.includes(head)) this.#progress.delete(head);
+    for (const index of [...indexes, ...(old ? [packedFormOf(old)] : [])]) {
+      if (this.#progress.has(headOf(index)))
+        this.#progress.set(headOf(index), this.#progressOf(index));
+    }
     this.recount();
   }
 
+  get isBuilding(): boolean {
+    return this.#unbuilt() !== undefined;
+  }
+
+  /** What an entry does for the first index of level 7 after the raise. Returns the new record if it replaces it. */
+  rebuildStep(expiredPerEntryMax: number, { usedBytes, quotaBytes, targetBytes }: Room) {
+    const catalog = this.#catalog();
+    const old = firstPlain(catalog);
+    if (old === undefined) return null;
+    const successor = packedFormOf(old);
+    const bytes = this.#progress.has(headOf(successor)) ? this.#bytesOf(successor) : 0;
+    const full = quotaBytes - marginOf(quotaBytes);
+    const isBuilt = this.#progressOf(successor).built === COMPLETE;
+    const growth = bytes - this.#bytesOf(old);
+    if (isBuilt && (growth <= 0 || usedBytes + growth <= targetBytes)) {
+      const indexes = catalog.indexes.map((it) => (it === old ? successor : it));
+      return writeSearchCatalog({ ...catalog, indexes });
+    }
+    if (!isBuilt && usedBytes + bytes < full) this.buildStep(expiredPerEntryMax, successor);
+    else if (usedBytes >= full && bytes > quotaBytes - full)
+      this.#progress.set(headOf(successor), NOT_BUILT);
+    return null;
+  }
+
   /** What an entry does after its commands, if the quota has room. */
-  buildStep(expiredPerEntryMax: number): void {
-    const index = this.#indexes().find(({ id }) => this.#built.get(id) !== COMPLETE);
+  buildStep(expiredPerEntryMax: number, index = this.#unbuilt()): void {
     if (index === undefined) return;
+    const progress = this.#progressOf(index);
     const stored = this.#keys.databases[0]!;
     const left = [...stored.keys()]
-      .filter((key) => this.#upperOf(key) >= (this.#built.get(index.id) ?? 0))
+      .filter((key) => this.#upperOf(key) >= progress.built)
       .sort((a, b) => this.#keys.compare(a, b));
     let points = 0;
     const next = left.find((key, at) => {
@@ -135,30 +181,61 @@ export class ReferenceSearch {
       points += 1 + this.#pointsOf(index, key, stored.get(key)!.value);
       return false;
     });
-    this.#built.set(index.id, next === undefined ? COMPLETE : this.#upperOf(next));
+    const built = next === undefined ? COMPLETE : this.#upperOf(next);
+    this.#progress.set(headOf(index), progressFor(index, { ...progress, built }));
     this.recount();
+  }
+
+  #unbuilt(): Definition | undefined {
+    return this.#catalog().indexes.find((index) => this.#progressOf(index).built < COMPLETE);
+  }
+
+  #progressOf(index: Definition): Progress {
+    return progressFor(index, this.#progress.get(headOf(index)) ?? NOT_BUILT);
+  }
+
+  #bytesOf(index: Definition): number {
+    const { built, passed, ahead } = this.#progressOf(index);
+    const isPacked = index.format === FORMAT.PACKED;
+    const listed = isPacked ? new Set<string>() : null;
+    let bytes = CELL_BYTES + (isPacked || ahead > 0 || passed < index.attributes.length ? 56 : 24);
+    for (const [{ value }, { database, key }] of this.#keys.collections) {
+      if (database !== 0 || !isCovered(index, key, value)) continue;
+      const count = this.#upperOf(key) < built ? passed : ahead;
+      if (count > 0)
+        bytes += bytesOfKey(key, this.#outcomeOf(index, value as Model, count), listed);
+    }
+    return bytes;
   }
 
   #pointsOf(index: Definition, key: string, value: Value): number {
     if (!isCovered(index, key, value)) return 0;
-    const outcome = this.#outcomeOf(index, value as Model);
-    const terms = typeof outcome === 'string' ? 0 : outcome!.terms.size;
+    const { passed, ahead } = this.#progressOf(index);
+    const outcome = this.#outcomeOf(index, value as Model, passed);
+    const terms = ahead > 0 || typeof outcome === 'string' ? 0 : outcome!.terms.size;
     return 16 + 2 * terms + Math.floor(quotaOf(key, value, LEVEL) / 128);
   }
 
-  #indexes(): readonly Definition[] {
-    const record = this.#keys.databases[CATALOG]!.get(SEARCH_RECORD);
-    return record === undefined ? [] : catalogIn(record.value as string).indexes;
+  #catalog(): SearchCatalog {
+    return catalogIn(
+      this.#keys.databases[CATALOG]!.get(SEARCH_RECORD)?.value as string | undefined,
+    );
   }
 
   #upperOf(key: string): number {
     return Number(this.#keys.hashOf(key) >> 32n);
   }
 
-  #outcomeOf(index: Definition, value: Model): Outcome {
-    const known = this.#outcomes.get(index) ?? new WeakMap<Model, Outcome>();
+  #outcomeOf(index: Definition, value: Model, count: number): Outcome {
+    const known = this.#outcomes.get(index) ?? new WeakMap<Model, Outcome[]>();
     this.#outcomes.set(index, known);
-    if (!known.has(value)) known.set(value, outcomeOf(index, value, 0));
-    return known.get(value)!;
+    const outcomes = known.get(value) ?? [];
+    known.set(value, outcomes);
+    outcomes[count] ??= outcomeOf(
+      { ...index, attributes: index.attributes.slice(0, count) },
+      value,
+      0,
+    );
+    return outcomes[count];
   }
 }

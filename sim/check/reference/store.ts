@@ -15,10 +15,10 @@ import { ringOf } from '../../../src/core/router/ring.ts';
 import { OPERATION, type Settings, STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
-import { bytesOf, type TextCommand } from './commands.ts';
+import { bytesOf, type TextCommand, textIn } from './commands.ts';
 import { Draft } from './draft.ts';
 import { ReferenceEtcd } from './etcd/store.ts';
-import { evict, limitOf } from './eviction.ts';
+import { evict, limitOf, shareOf } from './eviction.ts';
 import { buildStep } from './indexes.ts';
 import {
   CATALOG,
@@ -26,6 +26,7 @@ import {
   KeySpace,
   NEVER,
   type Place,
+  SEARCH_RECORD,
   type StoredKey,
   VALUE_BYTES_MAX,
 } from './key-space.ts';
@@ -126,9 +127,24 @@ export class ReferenceStore {
     this.search.settle();
     const room =
       this.#copyRoom() ?? this.etcd.ceilingOfOthers(limitOf(this)) - this.keys.logicalBytes;
+    const isReplaced = !this.search.isBuilding && this.#rebuildStep();
     if (room > 0) this.search.buildStep(this.#expiredPerEntryMax);
     this.etcd.endEntry();
-    return draft.isChanged;
+    return draft.isChanged || isReplaced;
+  }
+
+  /** Returns whether a rebuilt search index has taken the place of one of level 7. */
+  #rebuildStep(): boolean {
+    const { quotaBytes, featureLevel } = this.settings;
+    if (featureLevel < SINCE.packedIndexes || this.isRestoring || this.refusesWrites) return false;
+    const usedBytes = quotaBytes + this.keys.logicalBytes - this.etcd.ceilingOfOthers(quotaBytes);
+    const room = { usedBytes, quotaBytes, targetBytes: shareOf(this) };
+    const record = this.search.rebuildStep(this.#expiredPerEntryMax, room);
+    if (record === null) return false;
+    new Draft(this).put(SEARCH_RECORD, textIn(record, 0, record.length), NEVER, CATALOG);
+    this.revision++;
+    this.search.recount();
+    return true;
   }
 
   /** Returns what the fields count towards the entry's limit. 0: the whole key has expired. */

@@ -62,6 +62,7 @@ export const FINDINGS = {
   QUOTA_NEARLY_FULL: ['store', 'warning', FILL_REMEDIES.QUOTA_NEARLY_FULL],
   STORE_FULL: ['store', 'error', FILL_REMEDIES.QUOTA_NEARLY_FULL],
   WRITES_REFUSED: ['store', 'error', "Read the event writes.refused in the node's log."],
+  REBUILD_WAITS: ['store', 'warning', 'Raise the quota, and maxmemory if it is set, or delete data. The rebuild then goes on by itself.'],
   EVICTION_SCOPE_EMPTY: ['store', 'warning', FILL_REMEDIES.EVICTION_SCOPE_EMPTY],
   IMPORTER_SILENT: ['standby', 'error', errorRow('IMPORTER_SILENT').remedy],
   SOURCE_SILENT: ['standby', 'error', errorRow('SOURCE_SILENT').remedy],

@@ -1,5 +1,6 @@
 /** Judges how close a cluster is to refusing writes. */
 import { exactSizeText } from '../../base/quantities.ts';
+import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Examination } from '../../operator/doctor/types.ts';
 import {
   FILL_FULL,
@@ -7,6 +8,7 @@ import {
   fillText,
   type GroupFill,
 } from '../../operator/health/fill-texts.ts';
+import { printable } from '../../terminal/quoting.ts';
 import type { Diagnosis } from './findings.ts';
 
 export function judgeStore(to: Diagnosis, examined: readonly Examination[]): void {
@@ -34,6 +36,14 @@ export function judgeStore(to: Diagnosis, examined: readonly Examination[]): voi
   }
   for (const { node, emptyScope } of examined) {
     if (emptyScope) to.find('EVICTION_SCOPE_EMPTY', node, emptyScope);
+  }
+  for (const name of new Set(examined.flatMap(({ waitingRebuilds = [] }) => waitingRebuilds))) {
+    const index = `the search index ${printable(latin1Bytes(name))}`;
+    to.find(
+      'REBUILD_WAITS',
+      null,
+      `${index} answers as at feature level 7, because its rebuild lacks room`,
+    );
   }
   if (to.findings.length === before) to.note('store', null, textOf(fills[0]!));
 }

@@ -20,7 +20,11 @@ import {
 } from '../../core/commands/row.ts';
 import { LARGE_BYTES } from '../../core/engine/table/large-keys.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/range.ts';
-import { coversKey, NAME_BYTES_MAX } from '../../core/features/search/definitions/definition.ts';
+import {
+  coversKey,
+  type Definition,
+  NAME_BYTES_MAX,
+} from '../../core/features/search/definitions/definition.ts';
 import type { SearchIndexes } from '../../core/features/search/index/search-indexes.ts';
 import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
@@ -57,6 +61,10 @@ function spanningWork(
     Math.max(least, WORK.KEY * SCANNED_CELLS.cells(args, SCAN_KEYS_MAX)),
   );
 }
+
+/** The work for one byte of a document in this index. Most of that of a text is for the lists of its words. */
+const indexedByteWork = ({ attributes }: Definition): number =>
+  attributes.some(({ type }) => type === 'TEXT') ? 32 * WORK.STEP : 2 * WORK.STEP;
 
 const WORD_WORK = 16 * WORK.STEP;
 /** The work of compiling one byte of a script. */
@@ -139,11 +147,36 @@ export class Estimator {
     for (let at = 0; (command.flags & COMMAND.WRITES) !== 0 && at < node.groups.length; at++) {
       const { store } = node.groups[at]!;
       const search = store.hooks.derived === null ? null : searchOf(store);
-      if (search?.isUsed === true && database === 0) work += indexingWork(search, command, args);
+      if (search?.isUsed === true && database === 0)
+        work += this.#indexingWork(node, search, command, args);
     }
     if (command.cost === 'cells') return work + this.#cellsWork(node, command, args);
     if (command.cost === 'documents') return work + this.#documentsWork(node, command, args);
     return work + this.#valuesWork(node, command, args);
+  }
+
+  /**
+   * In each index that covers it, a key costs what its bytes would as text, or what such keys have cost
+   * lately. Whether the write changes an indexed field is known only afterwards.
+   */
+  #indexingWork(
+    node: RequestsView,
+    search: SearchIndexes,
+    command: Command,
+    args: Arguments,
+  ): number {
+    if (!INDEXED_GROUPS.includes(command.group)) return 0;
+    let work = 0;
+    someKey(command, args, (_, word) => {
+      const start = latin1(args.view(word).subarray(0, NAME_BYTES_MAX));
+      const indexes = search.catalog.indexes.filter((index) => coversKey(index, start));
+      const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
+      const bytes = indexes.length === 0 ? 0 : this.sizes.cellsOf(node, key).bytes + args.spanBytes;
+      const byteWork = indexes.reduce((sum, index) => sum + indexedByteWork(index), 0);
+      work += indexes.length === 0 ? WORK.KEY : Math.max(search.meanWork, byteWork * bytes);
+      return work >= WORK_MAX;
+    });
+    return Math.min(work, WORK_MAX);
   }
 
   release(): void {
@@ -372,19 +405,6 @@ export class Estimator {
     }
     return 0;
   }
-}
-
-/** Each key that a search index covers costs what such keys have cost lately. */
-function indexingWork(search: SearchIndexes, command: Command, args: Arguments): number {
-  if (!INDEXED_GROUPS.includes(command.group)) return 0;
-  let work = 0;
-  someKey(command, args, (_, word) => {
-    const start = latin1(args.view(word).subarray(0, NAME_BYTES_MAX));
-    const isCovered = search.catalog.indexes.some((index) => coversKey(index, start));
-    work += isCovered ? search.meanWork : WORK.KEY;
-    return work >= WORK_MAX;
-  });
-  return Math.min(work, WORK_MAX);
 }
 
 /**

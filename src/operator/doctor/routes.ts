@@ -7,6 +7,7 @@
 
 import { addressText } from '../../client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
+import { waitingRebuild } from '../../core/features/search/index/background.ts';
 import { fillingGroups, settingsOf } from '../../runtime/catalog.ts';
 import type { StatusFacts } from '../facts.ts';
 import { groupsView } from '../groups/view.ts';
@@ -115,6 +116,7 @@ function ownFacts(sources: DoctorSources, members: Members) {
     storedBytes: bytes,
     fills: fillsOf(node),
     emptyScope: emptyScopeText(node),
+    waitingRebuilds: node.groups.flatMap(({ store }) => waitingRebuild(store) ?? []),
     standby: standbyOf(node),
     tls: tls && tlsFacts(tls, isNamed ? partsOf(address).host : null),
     problems: problems.filter(({ severity }) => severity === 'error'),

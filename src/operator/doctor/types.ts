@@ -69,6 +69,8 @@ export interface Examination {
   readonly fills?: readonly GroupFill[];
   /** The warning that the scope of eviction has none of its keys, or null. */
   readonly emptyScope?: string | null;
+  /** The search indexes whose rebuild waits for room. Older versions omit it. */
+  readonly waitingRebuilds?: readonly string[];
   readonly machine: MachineFacts;
   readonly tls: TlsFacts | null;
   readonly reach: readonly Reach[];

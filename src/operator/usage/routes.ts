@@ -7,6 +7,7 @@
  */
 import { ACCESS, EVERY_DATABASE } from '../../core/access/rights.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { HostsView } from '../../node/membership/view.ts';
@@ -21,6 +22,7 @@ import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { Members } from '../http/members.ts';
 import type { Exchange, Route } from '../http/route.ts';
 import { databaseIn, type Keys } from '../keys/keys.ts';
+import { indexesAddedUp, indexUsageOf } from './indexes.ts';
 import { addedUp } from './sums.ts';
 import { queryOf } from './survey.ts';
 import { ROWS_MAX } from './tally.ts';
@@ -72,13 +74,16 @@ export class UsageRoutes {
     const to = Math.min(HASHES, from + Math.ceil((HASHES * PAGE_KEYS) / keys));
     const usages = await this.#gather(groups, { ...start, to }, []);
     if (typeof usages === 'string') return unavailable(usages);
-    const hidden = catalogOf(this.#node)!.store.tables.filter((it) => it.database >= DATABASES);
-    const others = db === null && prefix.length === 0 ? hidden : [];
+    const { store } = catalogOf(this.#node)!;
+    const hidden = store.tables.filter((it) => it.database >= DATABASES);
+    // The table of pages counts the search indexes too.
+    const otherBytes = hidden.reduce((sum, it) => sum + it.logicalBytes, 0 - searchOf(store).bytes);
     return json(200, {
       ...addedUp(usages, ROWS_MAX),
       covered: to / HASHES,
       cursor: to === HASHES ? null : `${to}`,
-      otherBytes: others.reduce((sum, table) => sum + table.logicalBytes, 0),
+      indexes: indexesAddedUp(usages.flatMap(({ indexes }) => indexes ?? [])),
+      otherBytes: db === null && prefix.length === 0 ? otherBytes : 0,
     } satisfies UsagePage);
   }
 
@@ -135,7 +140,12 @@ export class UsageRoutes {
       const replica = routes[id] === undefined ? null : servingReplica(routes[id]);
       return phase === 'serving' && replica?.rebuild === null ? replica.store : null;
     });
-    const start = () => walk(stores, scope);
+    const start = async (): Promise<Usage | null> => {
+      const usage = await walk(stores, scope);
+      if (usage === null || scope.prefix.length > 0 || (scope.db ?? 0) !== 0) return usage;
+      const indexes = stores.flatMap((storeOf) => storeOf() ?? []).map(indexUsageOf);
+      return { ...usage, indexes: indexesAddedUp(indexes) };
+    };
     const usage = this.#lastWalk.then(start, start);
     this.#lastWalk = usage;
     this.#walks++;

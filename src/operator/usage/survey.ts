@@ -1,6 +1,6 @@
 /** Reads the pages of /api/v1/memory, for the dashboard and `kv memory`. */
 import { addedUp, type Branch, estimate, nothingIn, plus } from './sums.ts';
-import type { LargeKey, PrefixUsage, Usage, UsagePage } from './types.ts';
+import type { IndexUsage, LargeKey, PrefixUsage, Usage, UsagePage } from './types.ts';
 
 const PREFIXES_MAX = 2000;
 /** Smaller prefixes may be missing from some pages, so their sums would be too low. */
@@ -15,6 +15,7 @@ export interface Survey {
   readonly trees: readonly Branch[];
   /** Among the keys that were read. */
   readonly largest: readonly LargeKey[];
+  readonly indexes: IndexUsage;
   readonly otherBytes: number;
 }
 
@@ -30,7 +31,7 @@ export async function* surveys(
   for (let cursor: string | null = '0'; cursor !== null; ) {
     const page: UsagePage | null = await pageAt(cursor);
     if (page === null) return;
-    const { covered, otherBytes } = page;
+    const { covered, otherBytes, indexes = { bytes: 0, largest: [] } } = page;
     usage = addedUp([usage, page], PREFIXES_MAX);
     cursor = page.cursor;
     const all = estimate(usage, covered);
@@ -39,7 +40,7 @@ export async function* surveys(
       nothingIn(0, ''),
     );
     const trees = all.map((tree) => pruned(tree, SHOWN_SHARE_MIN * total.bytes));
-    yield { covered, total, trees, largest: usage.largest, otherBytes };
+    yield { covered, total, trees, largest: usage.largest, indexes, otherBytes };
   }
 }
 

@@ -32,11 +32,20 @@ export interface LargeKey {
   readonly isLasting: boolean;
 }
 
+/** What search indexes count towards the quota. */
+export interface IndexUsage {
+  readonly bytes: number;
+  /** The largest first. A name is percent-encoded, like a key. */
+  readonly largest: readonly { readonly name: string; readonly bytes: number }[];
+}
+
 /** What some keys take. Both lists are largest first. */
 export interface Usage {
   /** With each prefix it has the shorter ones, down to the one that was asked for. */
   readonly prefixes: readonly PrefixUsage[];
   readonly largest: readonly LargeKey[];
+  /** Only without a prefix, and with database 0. Older versions omit it. */
+  readonly indexes?: IndexUsage;
 }
 
 /** The keys in one range of hashes. */
@@ -45,6 +54,6 @@ export interface UsagePage extends Usage {
   readonly covered: number;
   /** Null: this is the last page. */
   readonly cursor: string | null;
-  /** What counts for the quota and is in no database, such as etcd's keys. 0 with a prefix or a database. */
+  /** What counts for the quota and is in no database and no search index, such as etcd's keys. 0 with a prefix or a database. */
   readonly otherBytes: number;
 }

@@ -16,7 +16,7 @@ import { useShared } from '../shared-value.ts';
 import { Cache, storedBytes } from './cache.tsx';
 import { NodeMemory } from './nodes.tsx';
 import { Redelivery } from './redelivery.tsx';
-import { LargestKeys, Prefixes } from './tables.tsx';
+import { LargestKeys, Prefixes, SearchIndexes } from './tables.tsx';
 import { colourOf, Treemap } from './treemap.tsx';
 import { useSurvey } from './use-survey.ts';
 
@@ -144,6 +144,7 @@ function Findings({ survey, stored }: { survey: Survey; stored: number }) {
       <div class="columns memory-tables">
         <Prefixes survey={survey} />
         <LargestKeys survey={survey} />
+        <SearchIndexes survey={survey} />
       </div>
     </>
   );

@@ -79,3 +79,26 @@ export function LargestKeys({ survey: { largest, covered } }: { survey: Survey }
     </Card>
   );
 }
+
+export function SearchIndexes({ survey: { indexes } }: { survey: Survey }) {
+  if (indexes.largest.length === 0) return null;
+  return (
+    <Card title="Largest search indexes" aside={<small>All take {size(indexes.bytes)}</small>}>
+      <Scroll title="Table of the largest search indexes" class="long">
+        <table class="figures named">
+          <Head columns={['Search index', 'Memory']} />
+          <tbody>
+            {indexes.largest.map(({ name, bytes }, at) => (
+              <tr key={at}>
+                <th scope="row" class="mono">
+                  {shownKey(name)}
+                </th>
+                <td>{size(bytes)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Scroll>
+    </Card>
+  );
+}

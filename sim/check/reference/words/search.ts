@@ -96,7 +96,9 @@ const create: Run = (draft, name, ...rest) => {
 
 const alter: Run = (draft, name, _schema, _add, ...added) => {
   const old = indexAt(draft, name);
-  const altered = define(draft, [...old.words, ...added], old.format);
+  const defined = define(draft, [...old.words, ...added], old.format);
+  const keepsId = draft.settings.featureLevel >= SINCE.packedIndexes;
+  const altered = keepsId ? { ...defined, id: old.id } : defined;
   const indexes = catalogOf(draft).indexes.map((it) => (it.id === old.id ? altered : it));
   return change(draft, { indexes });
 };

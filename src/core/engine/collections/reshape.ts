@@ -70,6 +70,29 @@ export function insertIntoLeaf(tree: Cursor, key: Span, value: Span): void {
   insertCell(tree, tree.depth, tree.at - tree.start, size);
 }
 
+/** Replaces so many of the last bytes of the current cell's value. False: a blob or a split would be needed. */
+export function replaceInLeaf(tree: Cursor, bytes: number, end: Span): boolean {
+  const { pages } = tree.space;
+  const growth = end.bytes - bytes;
+  const size = getU16(tree.leaf, tree.at) + growth;
+  const used = tree.end - tree.start + growth;
+  const hasBlob = (getU16(tree.leaf, tree.at + 2) & VALUE_IS_BLOB) !== 0;
+  if (hasBlob || size - tree.headBytes > PAGED_PARTS_BYTES_MAX || used > BODY_BYTES) return false;
+  const address = pages.withRoom(tree.addresses[tree.depth]!, used);
+  const leaf = pages.slab.bytesAt(address);
+  const page = pages.change(address);
+  const body = page + PAGE.BODY;
+  const at = body + tree.at - tree.start;
+  leaf.copyWithin(at + size, at + size - growth, body + used - growth);
+  if (growth < 0) leaf.fill(0, body + used, body + used - growth);
+  copyBytes(leaf, at + size - end.bytes, end.source, end.at, end.bytes);
+  putU16(leaf, at, size);
+  putU16(leaf, page + PAGE.USED, used);
+  tree.addresses[tree.depth] = address;
+  if (growth !== 0) addToPath(tree, tree.depth, 0, growth);
+  return true;
+}
+
 function putPart({ space }: Cursor, at: number, part: Span, isBlob: boolean): number {
   if (!isBlob) {
     copyBytes(CELL, at, part.source, part.at, part.bytes);

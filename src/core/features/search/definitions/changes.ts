@@ -124,6 +124,16 @@ function* isCrowded(keys: KeySpace, added: Definition): Job<boolean> {
   return false;
 }
 
+const CANNOT_SKIP =
+  'ERR SKIPINITIALSCAN is not supported if keys with the prefixes may exist: an index always has all of ' +
+  'its keys. Leave the option out, and they are indexed in the background. Or use a new prefix.';
+
+/** Below feature level 8 the option is accepted, and has no effect. */
+function* cannotSkip(keys: KeySpace, definition: Definition): Job<boolean> {
+  if (keys.level < SINCE.packedIndexes || keys.isFollowing) return false;
+  return yield* searchSpaceOf(keys).hasKeysOf(definition);
+}
+
 export function* create(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if (keys.database !== 0) return out.error('Cannot create index on db != 0');
   if (definitionAt(keys, args) !== null) return out.error('Index already exists');
@@ -145,11 +155,13 @@ export function* create(args: Arguments, keys: KeySpace, out: RespWriter): Job {
       `ERR At most ${INDEXES_PER_KEY_MAX} indexes may cover one key. Drop one, or use another prefix.`,
     );
   }
+  const skips = added.options.includes('SKIPINITIALSCAN');
+  if (skips && (yield* cannotSkip(keys, added))) return out.error(CANNOT_SKIP);
   change(keys, out, { indexes: [...indexes, added] });
 }
 
-/** The index is built again from the start, under a new id, even with SKIPINITIALSCAN. */
-export const alter: Run = (args, keys, out) => {
+/** Below feature level 8, the index is built again from the start, under a new id. */
+export function* alter(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const old = definitionAt(keys, args);
   if (old === null) return out.error(missingIndex(keys, args));
   if (!mayAccess(keys, ACCESS.BOTH, old)) return out.error(NOT_ALL_KEYS);
@@ -159,14 +171,15 @@ export const alter: Run = (args, keys, out) => {
   }
   const words = wordsFrom(args, schemaAt + 2, keys);
   keys.charge(SCHEMA_BYTE_WORK * old.words.join(' ').length);
-  const altered =
-    words === null ? DEFINITION_TOO_LONG : withAttributes(searchSpaceOf(keys).freeId, old, words);
+  const id = keys.level >= SINCE.packedIndexes ? old.id : searchSpaceOf(keys).freeId;
+  const altered = words === null ? DEFINITION_TOO_LONG : withAttributes(id, old, words);
   if (typeof altered === 'string') return out.error(altered);
+  if (schemaAt === 3 && (yield* cannotSkip(keys, old))) return out.error(CANNOT_SKIP);
   const indexes = searchSpaceOf(keys).catalog.indexes.map((index) =>
     index === old ? altered : index,
   );
   change(keys, out, { indexes });
-};
+}
 
 export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const { indexes, dropping, aliases, synonyms } = searchSpaceOf(keys).catalog;

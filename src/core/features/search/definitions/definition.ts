@@ -1,7 +1,7 @@
 /**
  * What FT.CREATE declares. All strings have one character for each byte.
  *
- * A definition never changes. FT.ALTER replaces it by one with another id and more attributes.
+ * A definition never changes. FT.ALTER replaces it by one with more attributes.
  */
 
 import { SINCE } from '../../../capabilities.ts';

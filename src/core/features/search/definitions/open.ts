@@ -2,6 +2,7 @@
 
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
+import type { Arguments } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { IndexReader } from '../index/index-reader.ts';
 import { searchSpaceOf } from '../index/search-indexes.ts';
@@ -20,9 +21,13 @@ export function findDefinition(keys: KeySpace, name: string): Definition | null 
 export const noSuchIndex = (keys: KeySpace, text: string): string =>
   keys.database === 0 ? text : `${text} (only database 0 has indexes)`;
 
-/** A string is the text of an error reply. It checks no rights. */
-export function* openIndex(keys: KeySpace, definition: Definition): Job<IndexReader | string> {
-  const opened = yield* searchSpaceOf(keys).open(definition);
+/** A string is the text of an error reply. It checks no rights. Only a search passes its words. */
+export function* openIndex(
+  keys: KeySpace,
+  definition: Definition,
+  query: Arguments | null = null,
+): Job<IndexReader | string> {
+  const opened = yield* searchSpaceOf(keys).open(definition, query);
   if (typeof opened !== 'number') return opened;
   return (
     `ERR Index '${definition.name}' is still being built (${Math.floor(100 * opened)} %). ` +

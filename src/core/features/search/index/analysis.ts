@@ -26,6 +26,7 @@ import {
   tagsStart,
   textTerm,
 } from './cells.ts';
+import { fingerprintOf, HASH_BYTES } from './fingerprints.ts';
 
 /** A document beyond one of these limits is left out of the index, and counts as a failure. */
 export const DOCUMENT_MAX = {
@@ -51,12 +52,24 @@ const TOO_MUCH_WORK =
   'Reading the attributes of the document takes too much work. Index fewer or simpler paths, or less text';
 const LONG_TERM = `${DOCUMENT_MAX.WORD_BYTES} bytes in one word or tag`;
 const NO_VECTORS: readonly Uint8Array[] = [];
+const NO_ANALYSIS = { terms: new Map(), vectors: [], length: 0, frequencyMax: 0, vectorBytes: 0 };
 
 export interface Analysis extends DocumentSizes {
   /** From each term to the value of its cell. Words, stems and sounds come last. */
   readonly terms: ReadonlyMap<string, string>;
   readonly vectors: Vectors;
+  /** In a PACKED index, the document's hashes (fingerprints.ts) and MODEST or LARGE. Otherwise it is empty. */
+  readonly fingerprint: string;
+  /** What is as it was in the stored document, and so is missing from the fields above. */
+  readonly kept: 'nothing' | 'texts' | 'all';
 }
+
+/**
+ * A modest document takes at most half of each limit. So its stored texts and any modest analysis of its
+ * other attributes make a document that is within the limits.
+ */
+const MODEST = '\x01';
+const LARGE = '\x00';
 
 /** A string says why the key cannot be indexed. Null: the key is missing, or of another type. */
 export type Outcome = Analysis | string | null;
@@ -77,44 +90,74 @@ class DocumentMeter implements Meter {
     this.#outer.spend(work);
   }
 
+  get isModest(): boolean {
+    return 2 * this.#work <= DOCUMENT_MAX.WORK;
+  }
+
   get isDue(): boolean {
     return this.isExceeded || this.#outer.isDue;
   }
 }
 
-/** What it spends on the meter depends only on the definition and the content, like its result. */
+/**
+ * What it spends on the meter depends only on its arguments, like its result. `stored` is the fingerprint
+ * under which the index has the key, if it has.
+ */
 export function* analyze(
   definition: Definition,
   source: Source | null,
   outer: Meter,
+  stored = '',
 ): Job<Outcome> {
   if (source === null) return null;
   const meter = new DocumentMeter(outer);
-  const job = collect(definition, source, meter);
+  const job = collect(definition, source, meter, stored);
   for (let step = job.next(); !meter.isExceeded; step = job.next()) {
-    if (step.done === true) return step.value;
-    yield;
+    if (step.done !== true) yield;
+    else if (stored === '' || isConclusive(step.value)) return step.value;
+    else break;
   }
-  return TOO_MUCH_WORK;
+  return stored === '' ? TOO_MUCH_WORK : yield* analyze(definition, source, outer);
 }
 
-function* collect(definition: Definition, source: Source, meter: Meter): Job<Outcome> {
+/** False: an analysis that leaves nothing out may reach a limit, or another one first. */
+const isConclusive = (outcome: Outcome): boolean =>
+  typeof outcome !== 'string' &&
+  (outcome!.kept !== 'texts' || outcome!.fingerprint.endsWith(MODEST));
+
+function* collect(
+  definition: Definition,
+  source: Source,
+  meter: DocumentMeter,
+  stored: string,
+): Job<Outcome> {
   const tree = definition.keyType === 'JSON' ? yield* treeOf(spanOf(source.json()), meter) : null;
   const language = yield* languageOf(definition, source, tree);
+  const isPlain = definition.format === FORMAT.PLAIN;
+  const hashes = isPlain ? '' : yield* fingerprintOf(definition, { source, tree, language }, meter);
+  const wasModest = stored.endsWith(MODEST);
+  // The parts of a JSON document that no attribute has count towards its limit on work too.
+  if (!isPlain && stored.startsWith(hashes) && (tree === null || (wasModest && meter.isModest))) {
+    return { ...NO_ANALYSIS, fingerprint: stored, kept: 'all' };
+  }
+  const keepsTexts = wasModest && stored.startsWith(hashes.slice(0, HASH_BYTES));
   const collector = new Collector(definition, meter, source.stemmers, language);
   for (const attribute of definition.attributes) {
     if (attribute.flags.has('NOINDEX')) continue;
     meter.spend(ATTRIBUTE_WORK);
+    const isKept = keepsTexts && attribute.type === 'TEXT';
+    if (isKept && !attribute.flags.has('INDEXMISSING')) continue;
     if (meter.isDue) yield;
     const values =
       tree === null
         ? valuesInField(attribute, source.field(attribute.identifier), meter)
         : yield* valuesInJson(attribute, tree);
     if (typeof values === 'string') return values;
-    yield* collector.add(attribute, values);
+    if (!isKept || values === null) yield* collector.add(attribute, values);
     if (collector.excess !== null) return `The document has more than ${collector.excess}`;
   }
-  return collector.analysis();
+  const size = meter.isModest && collector.isModest ? MODEST : LARGE;
+  return collector.analysis(isPlain ? '' : hashes + size, keepsTexts ? 'texts' : 'nothing');
 }
 
 function hasLongWord(text: string): boolean {
@@ -195,7 +238,12 @@ class Collector {
     }
   }
 
-  analysis(): Analysis {
+  get isModest(): boolean {
+    const { TERMS, TERM_BYTES } = DOCUMENT_MAX;
+    return 2 * this.#termCount <= TERMS && 2 * this.#termBytes <= TERM_BYTES;
+  }
+
+  analysis(fingerprint: string, kept: Analysis['kept']): Analysis {
     const terms = this.#terms;
     let frequencyMax = 0;
     for (const [word, { positions }] of this.#words) {
@@ -206,6 +254,8 @@ class Collector {
     for (const [sound, { text }] of this.#sounds) terms.set(textTerm(KIND.SOUND, sound), text);
     return {
       terms,
+      fingerprint,
+      kept,
       vectors: this.#vectors,
       length: Math.min(Math.round(this.#length), U32_MAX),
       frequencyMax: Math.min(Math.round(frequencyMax), U32_MAX),

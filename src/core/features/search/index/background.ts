@@ -6,6 +6,7 @@
  * 2. The keys of a large index that FT.DROPINDEX DD has dropped go a few at a time. A key that a request
  *    changes meanwhile, even only its expiry, leaves that index and so stays.
  *    This waits while the group refuses writes.
+ * 3. When no index is unbuilt, one of feature level 7 is built again (rebuild.ts).
  */
 
 import { assert } from '../../../../base/assert.ts';
@@ -24,14 +25,16 @@ import { SEARCH_RECORD, writeSearchCatalog } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
 import { HEAD_BYTES, headOf, KIND, textIn } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
-import { searchOf } from './search-indexes.ts';
+import { heldAs, NOT_BUILT } from './progress.ts';
+import { firstPlain, rebuildStep } from './rebuild.ts';
+import { type SearchIndexes, searchOf } from './search-indexes.ts';
 import { isQuotaFull } from './status.ts';
-import { analyzeStored, coveredName } from './stored-keys.ts';
+import { coveredName, indexStored } from './stored-keys.ts';
 import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
 
 /**
  * A step of the build has 16 points for each key that an entry may expire. A key costs 1 point. A
- * covered one costs 16 more, 2 for each term, and 1 for each 128 bytes of its value.
+ * covered one costs 16 more, 2 for each term in the first pass, and 1 for each 128 bytes of its value.
  */
 const POINTS = { STEP: 16, COVERED: 16, TERM: 2, BYTES: 128 } as const;
 
@@ -44,13 +47,44 @@ const mayBuild = (state: StoreState): boolean =>
 const mayDelete = (state: StoreState): boolean =>
   searchOf(state).catalog.dropping.length > 0 && !isClosed(state);
 
+const rebuildStepOf = (state: StoreState) =>
+  searchOf(state).unbuilt.size > 0 ? null : rebuildStep(searchOf(state));
+
+/** The name of the index whose rebuild waits for room, or null. */
+export const waitingRebuild = (state: StoreState): string | null =>
+  rebuildStep(searchOf(state)) === 'wait' ? searchOf(state).successor!.name : null;
+
 /** Whether the next entry would do some of this work. */
-export const hasSearchWork = (state: StoreState): boolean => mayBuild(state) || mayDelete(state);
+export const hasSearchWork = (state: StoreState): boolean =>
+  mayBuild(state) || mayDelete(state) || (rebuildStepOf(state) ?? 'wait') !== 'wait';
 
 export function* doSearchWork(state: StoreState): Job {
   const search = searchOf(state);
   if (mayDelete(state)) yield* deleteSome(state, search.catalog.dropping[0]!);
+  const step = rebuildStepOf(state);
   if (mayBuild(state)) yield* buildSome(state, search.unbuilt.keys().next().value!);
+  else if (step === 'build') yield* buildSome(state, search.successor!);
+  else if (step === 'discard') discardSuccessor(search);
+  else if (step === 'replace') replaceBySuccessor(search);
+}
+
+function discardSuccessor(search: SearchIndexes): void {
+  const update = new IndexUpdate(search, search.catalog);
+  update.drop(search.successor!);
+  update.setProgress(search.successor!, NOT_BUILT);
+  update.finish();
+  search.settle(update);
+}
+
+function replaceBySuccessor(search: SearchIndexes): void {
+  const { state, catalog, successor } = search;
+  const old = firstPlain(catalog)!;
+  const indexes = catalog.indexes.map((index) => (index === old ? successor! : index));
+  const update = new IndexUpdate(search, { ...catalog, indexes });
+  update.drop(old);
+  update.finish();
+  search.settle(update);
+  writeCatalog(state, SEARCH_RECORD, writeSearchCatalog(update.catalog), nextRevision(state));
 }
 
 /** Keys that share a hash are indexed in the same step. */
@@ -62,7 +96,9 @@ function* buildSome(state: StoreState, definition: Definition): Job {
   const walk = new TableIterator(table);
   let pointsLeft = POINTS.STEP * config.expiredPerEntryMax;
   let hash = -1;
-  for (walk.seek(search.builtOf(definition), 0); walk.address !== 0; walk.next()) {
+  const progress = search.progressOf(definition);
+  const held = heldAs(definition, { ...progress, built: COMPLETE }, 0)!;
+  for (walk.seek(progress.built, 0); walk.address !== 0; walk.next()) {
     const hashBefore = hash;
     table.hashRecord(walk.address);
     hash = table.hashHigh;
@@ -71,17 +107,17 @@ function* buildSome(state: StoreState, definition: Definition): Job {
     const name = coveredName(state, walk.address, definition);
     pointsLeft--;
     if (name !== null) {
-      const { outcome, bytes } = yield* analyzeStored(state, definition, name, update);
-      yield* update.put(definition, name, outcome);
+      const { outcome, bytes } = yield* indexStored(state, held, name, update);
       // The next key's draft would undo these pages when it ends.
       state.pages.commit();
-      const terms = outcome === null || typeof outcome === 'string' ? 0 : outcome.terms.size;
+      const isCounted = progress.ahead === 0 && outcome !== null && typeof outcome !== 'string';
+      const terms = isCounted ? outcome.terms.size : 0;
       pointsLeft -= POINTS.COVERED + POINTS.TERM * terms + Math.floor(bytes / POINTS.BYTES);
     }
     budget.spent += WORK.KEY / 2;
     if (budget.isSpent) yield;
   }
-  update.setBuilt(definition, walk.address === 0 ? COMPLETE : hash);
+  update.setProgress(definition, { ...progress, built: walk.address === 0 ? COMPLETE : hash });
   update.finish();
   search.settle(update);
 }
@@ -120,6 +156,7 @@ function endDropping(state: StoreState, definition: Definition, revision: number
   const dropping = search.catalog.dropping.filter((index) => index !== definition);
   const update = new IndexUpdate(search, { ...search.catalog, dropping });
   update.drop(definition);
+  update.finish();
   search.settle(update);
   writeCatalog(state, SEARCH_RECORD, writeSearchCatalog(update.catalog), revision);
 }

@@ -10,17 +10,22 @@
  *   DOCUMENT · document         → its key, its length, and its terms
  *   a term · document           → for a word, a stem or a sound, its positions
  *
+ * A PACKED index has that last cell only for numbers. Its other terms have blocks (blocks.ts).
+ *
  * A *term* is a word, a stem, a sound, or an attribute with one tag, one number or no value. Integers are
  * big-endian, so that the documents of a term are in order.
  */
 
 import { getU32BE } from '../../../../base/bytes.ts';
-import { latin1 } from '../../../commands/arguments.ts';
+import { copyBytes } from '../../../../base/copy.ts';
+import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Span } from '../../../commands/collection.ts';
 import { putScore, SCORE_BYTES, scoreIn } from '../../zsets/public.ts';
-import type { Attribute, Definition } from '../definitions/definition.ts';
+import { type Attribute, type Definition, FORMAT } from '../definitions/definition.ts';
 import type { Exact } from '../definitions/numbers.ts';
 import type { Occurrences } from '../definitions/reader.ts';
+
+import type { Progress } from './progress.ts';
 
 export const KIND = {
   TOTALS: '\x00',
@@ -48,7 +53,9 @@ const char = String.fromCharCode;
 /** It holds nothing between calls. */
 const SCORE = new Uint8Array(SCORE_BYTES);
 
-export const headOf = ({ id }: Definition): string => char(id >>> 8, id & 0xff);
+/** The top bit tells a PACKED index from the PLAIN one with its id, which it replaces (rebuild.ts). */
+export const headOf = ({ id, format }: Definition): string =>
+  char((id >>> 8) | (format === FORMAT.PACKED ? 0x80 : 0), id & 0xff);
 
 export const u32 = (value: number): string =>
   char(value >>> 24, (value >>> 16) & 0xff, (value >>> 8) & 0xff, value & 0xff);
@@ -203,12 +210,50 @@ export interface DocumentSizes {
 
 const SIZES_BYTES = 12;
 
-/** The words, stems and sounds must be the last of the terms. */
-export function documentValue(key: string, sizes: DocumentSizes, terms: Iterable<string>): string {
-  let value = u32(sizes.length) + u32(sizes.frequencyMax) + u32(sizes.vectorBytes);
-  value += varint(key.length) + key;
-  for (const term of terms) value += varint(term.length) + term;
-  return value;
+/** Two hashes (fingerprints.ts), and the byte that says whether the document is far from its limits. */
+export const FINGERPRINT_BYTES = 17;
+/** The most that half a byte holds. */
+const NIBBLE_MAX = 15;
+
+/**
+ * The words, stems and sounds of a PACKED document in their order, without TEXT_END. Each has a byte with
+ * the number of bytes that it shares with the one before, and with the number of its other bytes.
+ */
+export function packedWords(terms: string[]): string {
+  const bytes: number[] = [];
+  let before = '';
+  for (const term of terms.sort()) {
+    const end = term.length - TEXT_END.length;
+    const most = Math.min(NIBBLE_MAX, end, before.length - TEXT_END.length);
+    let shared = 0;
+    while (shared < most && term.charCodeAt(shared) === before.charCodeAt(shared)) shared++;
+    bytes.push((shared << 4) | Math.min(end - shared, NIBBLE_MAX));
+    if (end - shared >= NIBBLE_MAX) bytes.push(...latin1Bytes(varint(end - shared)));
+    for (let at = shared; at < end; at++) bytes.push(term.charCodeAt(at));
+    before = term;
+  }
+  return latin1(new Uint8Array(bytes));
+}
+
+interface Document extends DocumentSizes {
+  /** Words, stems and sounds come last. */
+  readonly terms: ReadonlyMap<string, string>;
+  /** It is empty in a PLAIN index. */
+  readonly fingerprint: string;
+}
+
+/** `keptWords` is the result of `packedWords`, if the document's own terms lack its words. */
+export function documentValue(key: string, document: Document, keptWords?: string): string {
+  const { length, frequencyMax, vectorBytes, terms, fingerprint } = document;
+  let value = u32(length) + u32(frequencyMax) + u32(vectorBytes) + varint(key.length) + key;
+  const words: string[] = [];
+  for (const term of terms.keys()) {
+    if (fingerprint !== '' && term[0]! >= KIND.WORD) words.push(term);
+    else value += varint(term.length) + term;
+  }
+  if (fingerprint === '') return value;
+  const rest = KIND.END + fingerprint + (keptWords ?? packedWords(words));
+  return value + varint(rest.length) + rest;
 }
 
 /** Reads the value of a DOCUMENT cell. It is valid until the tree changes. */
@@ -231,11 +276,32 @@ export class DocumentCell implements DocumentSizes {
     return textIn(new ValueReader(this.#value, SIZES_BYTES).counted());
   }
 
-  terms(): string[] {
+  /** These two are only for a PACKED index. */
+  get fingerprint(): string {
+    return textIn({ ...this.#packedPart(), bytes: FINGERPRINT_BYTES });
+  }
+
+  get packedWords(): string {
+    return textIn(this.#packedPart()).slice(FINGERPRINT_BYTES);
+  }
+
+  /** Without `hasPacked` it leaves out the words, stems and sounds of a PACKED index. */
+  terms(hasPacked = true): string[] {
     const terms: string[] = [];
-    const reader = this.#atTerms();
-    while (reader.at < reader.end) terms.push(textIn(reader.counted()));
+    for (const reader = this.#atTerms(); reader.at < reader.end; ) {
+      const term = reader.counted();
+      if (term.source[term.at] !== KIND.END.charCodeAt(0)) terms.push(textIn(term));
+      else if (hasPacked) addWords(terms, new ValueReader(term, 1 + FINGERPRINT_BYTES));
+    }
     return terms;
+  }
+
+  /** What follows KIND.END in the place of the last term. */
+  #packedPart(): Span {
+    const reader = this.#atTerms();
+    let last = reader.counted();
+    while (reader.at < reader.end) last = reader.counted();
+    return { source: last.source, at: last.at + 1, bytes: last.bytes - 1 };
   }
 
   /** For NUMERIC, its different numbers. For GEO, the scores of its places (geo/grid.ts). */
@@ -268,27 +334,56 @@ export class DocumentCell implements DocumentSizes {
   }
 }
 
-/** The value of a TOTALS cell is these numbers as doubles. */
-export interface Totals {
-  /** The build has passed the keys whose hash has a lower upper half than this. At most COMPLETE. */
-  built: number;
-  length: number;
-  vectorBytes: number;
+function addWords(terms: string[], reader: ValueReader): void {
+  for (let word = ''; reader.at < reader.end; terms.push(word + TEXT_END)) {
+    const { source } = reader;
+    const first = source[reader.at++]!;
+    const bytes = (first & NIBBLE_MAX) === NIBBLE_MAX ? reader.varint() : first & NIBBLE_MAX;
+    word = word.slice(0, first >>> 4) + textIn({ source, at: reader.at, bytes });
+    reader.at += bytes;
+  }
 }
 
-const TOTALS = new DataView(new ArrayBuffer(24));
+/** The value of a TOTALS cell is these numbers as doubles. */
+export interface Totals {
+  /** A PLAIN index stores only `built` and the next two numbers, unless FT.ALTER has begun a pass. */
+  isShort: boolean;
+  progress: Progress;
+  length: number;
+  vectorBytes: number;
+  /** The entries in blocks, and what the lists count towards the quota beyond the bytes of those cells. */
+  entries: number;
+  correctionBytes: number;
+}
 
-export function totalsValue({ built, length, vectorBytes }: Totals): string {
-  TOTALS.setFloat64(0, built);
-  TOTALS.setFloat64(8, length);
-  TOTALS.setFloat64(16, vectorBytes);
-  return latin1(new Uint8Array(TOTALS.buffer));
+const TOTALS = new Uint8Array(56);
+const DOUBLES = new DataView(TOTALS.buffer);
+const SHORT_TOTALS_BYTES = 24;
+
+export const hasShortTotals = ({ format, attributes }: Definition, { passed, ahead }: Progress) =>
+  format === FORMAT.PLAIN && passed === attributes.length && ahead === 0;
+
+export function totalsValue(totals: Totals): string {
+  const { progress, length, vectorBytes, entries, correctionBytes } = totals;
+  const { built, passed, ahead } = progress;
+  const numbers = [built, length, vectorBytes, passed, ahead, entries, correctionBytes];
+  for (const [at, number] of numbers.entries()) DOUBLES.setFloat64(8 * at, number);
+  return latin1(totals.isShort ? TOTALS.subarray(0, SHORT_TOTALS_BYTES) : TOTALS);
 }
 
 /** An index without that cell is new. */
-export function totalsIn(value: Span | null): Totals {
-  if (value === null) return { built: 0, length: 0, vectorBytes: 0 };
-  for (let n = 0; n < value.bytes; n++) TOTALS.setUint8(n, value.source[value.at + n]!);
-  const [built, length] = [TOTALS.getFloat64(0), TOTALS.getFloat64(8)];
-  return { built, length, vectorBytes: TOTALS.getFloat64(16) };
+export function totalsIn({ format, attributes }: Definition, value: Span | null): Totals {
+  TOTALS.fill(0);
+  if (value !== null) copyBytes(TOTALS, 0, value.source, value.at, value.bytes);
+  const at = (n: number): number => DOUBLES.getFloat64(8 * n);
+  const progress = { built: at(0), passed: at(3) || attributes.length, ahead: at(4) };
+  const isShort = format === FORMAT.PLAIN && at(3) === 0;
+  return {
+    isShort,
+    progress,
+    length: at(1),
+    vectorBytes: at(2),
+    entries: at(5),
+    correctionBytes: at(6),
+  };
 }

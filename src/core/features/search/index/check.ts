@@ -3,14 +3,36 @@
 import { assert } from '../../../../base/assert.ts';
 import { equalBytes } from '../../../../base/bytes.ts';
 import { complete } from '../../../budget/job.ts';
+import { CELL_OVERHEAD_BYTES } from '../../../commands/collection.ts';
 import { readCatalog } from '../../../engine/catalog.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import { SEARCH_RECORD, writeSearchCatalog } from '../definitions/catalog.ts';
-import type { Definition } from '../definitions/definition.ts';
-import type { Outcome } from './analysis.ts';
-import { DocumentCell, documentIn, documentValue, headOf, KIND, u32 } from './cells.ts';
+import { type Definition, FORMAT } from '../definitions/definition.ts';
+import {
+  BlockReader,
+  countIn,
+  entryBytes,
+  isListed,
+  listBytes,
+  packedPositions,
+  TAIL,
+  TRAILER_BYTES,
+} from './blocks.ts';
+import {
+  DocumentCell,
+  documentIn,
+  documentValue,
+  HEAD_BYTES,
+  headOf,
+  KIND,
+  TEXT_END,
+  textIn,
+  u32,
+} from './cells.ts';
 import { IndexTree } from './index-tree.ts';
+import { heldAs } from './progress.ts';
+import { successorIn, withSuccessor } from './rebuild.ts';
 import { searchOf } from './search-indexes.ts';
 import { analyzeStored, coveredName } from './stored-keys.ts';
 import { checkVectors } from './vectors/check.ts';
@@ -27,12 +49,16 @@ export function checkSearchIndexes(state: StoreState): void {
   if (state.vacated !== null) return;
   const tree = new IndexTree(state);
   let cells = Number(tree.root !== 0);
-  let bytes = tree.quotaBytes;
-  for (const definition of indexes) {
-    const { built, vectorBytes } = tree.totalsOf(definition);
-    assert(search.builtOf(definition) === built, 'internal', 'stale progress');
+  let bytes = tree.quotaBytes - search.successorBytes;
+  const successor = successorIn(state, search.catalog);
+  const successorBytes = successor === null ? 0 : tree.bytesOfIndex(successor);
+  assert(successorBytes === search.successorBytes, 'internal', 'a rebuilt index is miscounted');
+  for (const definition of withSuccessor(indexes, successor)) {
+    const { progress, vectorBytes, correctionBytes } = tree.totalsOf(definition);
+    const isSame = JSON.stringify(search.progressOf(definition)) === JSON.stringify(progress);
+    assert(isSame, 'internal', 'stale progress');
     cells += checkIndex(state, definition);
-    bytes += vectorBytes;
+    bytes += vectorBytes + correctionBytes;
   }
   for (const definition of dropping) cells += countNames(state, definition);
   assert(cells === tree.count, 'internal', 'a search index has cells that belong to no key');
@@ -58,41 +84,90 @@ function checkIndex(state: StoreState, definition: Definition): number {
   const tree = new IndexTree(state);
   const head = headOf(definition);
   const totals = tree.totalsOf(definition);
-  let cells = Number(tree.get(head + KIND.TOTALS) !== null);
+  const isPacked = definition.format === FORMAT.PACKED;
+  const blocks = isPacked ? readBlocks(tree, definition) : { entries: new Map(), cells: 0 };
+  let cells = blocks.cells + Number(tree.get(head + KIND.TOTALS) !== null);
   const walk = new TableIterator(table);
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
     const name = coveredName(state, walk.address, definition);
-    if (name === null) continue;
     table.hashRecord(walk.address);
-    if (table.hashHigh >= totals.built) continue;
-    const { outcome } = complete(analyzeStored(state, definition, name, searchOf(state)));
-    assert(holds(tree, head, name, outcome), 'internal', 'a search index differs from its key');
-    cells += Number(tree.get(head + KIND.FAILURE + name) !== null);
+    const held = heldAs(definition, totals.progress, table.hashHigh);
+    if (name === null || held === null) continue;
+    const { outcome } = complete(analyzeStored(state, held, name, searchOf(state)));
     const stored = tree.get(head + KIND.NAME + name);
-    if (stored === null) continue;
+    if (typeof outcome === 'string') {
+      demand(stored === null && tree.has(head + KIND.FAILURE + name, outcome));
+      cells++;
+      continue;
+    }
+    demand(outcome !== null && stored !== null);
     const number = u32(documentIn(stored));
-    const document = new DocumentCell(tree.get(head + KIND.DOCUMENT + number)!);
-    const terms = document.terms();
-    const isListed = terms.every((term) => tree.get(head + term + number) !== null);
-    assert(isListed && document.key === name, 'internal', 'a document is incomplete');
-    cells += 2 + terms.length;
-    totals.length -= document.length;
-    totals.vectorBytes -= document.vectorBytes;
+    // Whether a document is far from its limits was judged when its texts last changed.
+    const size = isPacked
+      ? new DocumentCell(tree.get(head + KIND.DOCUMENT + number)!).fingerprint.slice(-1)
+      : '';
+    const fingerprint = outcome.fingerprint.slice(0, -1) + size;
+    demand(
+      tree.has(head + KIND.DOCUMENT + number, documentValue(name, { ...outcome, fingerprint })),
+    );
+    cells += 2;
+    for (const [term, value] of outcome.terms) {
+      const isInBlock = isPacked && isListed(term);
+      demand(
+        isInBlock
+          ? blocks.entries.get(term + number) === packedPositions(value)
+          : tree.has(head + term + number, value),
+      );
+      if (isInBlock) blocks.entries.delete(term + number);
+      else cells++;
+    }
+    totals.length -= outcome.length;
+    totals.vectorBytes -= outcome.vectorBytes;
   }
+  assert(blocks.entries.size === 0, 'internal', 'a list has a document that lacks its term');
   assert(totals.length === 0 && totals.vectorBytes === 0, 'internal', 'an index has wrong totals');
   return cells;
 }
 
-function holds(tree: IndexTree, head: string, name: string, outcome: Outcome): boolean {
-  const stored = tree.get(head + KIND.NAME + name);
-  if (typeof outcome === 'string')
-    return stored === null && tree.has(head + KIND.FAILURE + name, outcome);
-  if (outcome === null || stored === null) return false;
-  const number = u32(documentIn(stored));
-  const { terms } = outcome;
-  return (
-    tree.get(head + KIND.FAILURE + name) === null &&
-    tree.has(head + KIND.DOCUMENT + number, documentValue(name, outcome, terms.keys())) &&
-    [...terms].every(([term, value]) => tree.has(head + term + number, value))
-  );
+function demand(isTrue: boolean): asserts isTrue {
+  assert(isTrue, 'internal', 'a search index differs from its key');
+}
+
+/** Checks the rules of blocks.ts. `entries` leads from a term and a document to the packed positions. */
+function readBlocks(tree: IndexTree, definition: Definition) {
+  const head = headOf(definition);
+  const totals = tree.totalsOf(definition);
+  const { from, to } = tree.ranksOf(head + KIND.TAG, head + KIND.END);
+  const entries = new Map<string, string>();
+  let [cells, count, bound, bytes] = [0, 0, -1, 0];
+  for (let rank = from; rank < to && tree.seek(rank); rank++) {
+    const key = textIn(tree.key).slice(HEAD_BYTES);
+    if (!isListed(key)) continue;
+    const termBytes =
+      key[0] === KIND.MISSING ? 2 : key.indexOf(TEXT_END, key[0] === KIND.TAG ? 2 : 1) + 1;
+    const [term, isTail] = [key.slice(0, termBytes), key.slice(termBytes) === TAIL];
+    const { source, at, bytes: valueBytes } = tree.value;
+    const block = new BlockReader(term);
+    for (
+      block.open(source, at, at + valueBytes - (isTail ? TRAILER_BYTES : 0));
+      block.next();
+      count++
+    ) {
+      const packed = textIn({ source, at: block.positionsAt, bytes: block.at - block.positionsAt });
+      assert(block.document > bound, 'internal', 'a list is out of order');
+      bound = block.document;
+      entries.set(term + u32(bound), packed);
+      bytes += entryBytes(packed.length);
+    }
+    const isWhole = isTail
+      ? count > 0 && count === countIn(tree.value)
+      : valueBytes > 0 && bound <= documentIn(tree.key);
+    assert(isWhole, 'internal', 'a block of a list is wrong');
+    bytes += (isTail ? listBytes(term) : 0) - (CELL_OVERHEAD_BYTES + tree.key.bytes + valueBytes);
+    [count, bound] = isTail ? [0, -1] : [count, documentIn(tree.key)];
+    cells++;
+  }
+  const isCounted = totals.entries === entries.size && totals.correctionBytes === bytes;
+  assert(isCounted, 'internal', 'the lists of an index are miscounted');
+  return { entries, cells };
 }

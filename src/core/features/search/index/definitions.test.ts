@@ -158,7 +158,7 @@ test('any words give a definition or an error, and the catalog gives each defini
   expect(valid).toBeGreaterThan(100);
 });
 
-test('SKIPINITIALSCAN is accepted and reported, and the older keys are indexed all the same', () => {
+test('at level 7, SKIPINITIALSCAN is accepted, and the older keys are indexed all the same', () => {
   const session = new Session();
   session.run('HSET a g x t word', 'FT.CREATE i SKIPINITIALSCAN SCHEMA g TAG');
   expect(session.run('FT.INFO i')).toContainEqual(['SKIPINITIALSCAN']);

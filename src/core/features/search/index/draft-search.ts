@@ -8,9 +8,11 @@
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
+import type { Arguments } from '../../../commands/arguments.ts';
 import { TYPE } from '../../../commands/collection.ts';
 import { takesWholeCopy } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
+import { TableIterator } from '../../../engine/table/iterator.ts';
 import { readRecord } from '../../../engine/table/record.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
@@ -26,15 +28,18 @@ import {
   type SearchCatalog,
   writeSearchCatalog,
 } from '../definitions/catalog.ts';
-import type { Definition } from '../definitions/definition.ts';
+import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
 import { momentOf } from '../moments/moment.ts';
 import { analyze } from './analysis.ts';
 import { nameIn } from './cells.ts';
 import { IndexReader } from './index-reader.ts';
-import { sourceOf } from './key-source.ts';
-import { Overlay } from './overlay.ts';
+import { findKey, sourceOf } from './key-source.ts';
+import { Overlay, UNBUILT } from './overlay.ts';
+import { heldAs } from './progress.ts';
+import { withSuccessor } from './rebuild.ts';
 import type { SearchIndexes } from './search-indexes.ts';
 import { type IndexStatus, statusOf } from './status.ts';
+import { coveredName } from './stored-keys.ts';
 import { covering, IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
 
 /** The work of writing one byte of the catalog's record. */
@@ -109,14 +114,17 @@ export class DraftSearch {
     if (!isEmptyCatalog(this.catalog)) this.change(NO_INDEXES);
   }
 
-  /** A number is the `builtShare` of an index whose build is too far from its end. */
-  *open(definition: Definition): Job<IndexReader | number> {
+  /** A number is the `builtShare` of an index whose build is too far from its end. `query` is for a search. */
+  *open(definition: Definition, query: Arguments | null = null): Job<IndexReader | number> {
     const moment = momentOf(this.#state);
     assert(!moment?.definition, 'internal', 'a search opens an index after its moment has passed');
     const overlay = new Overlay(this.#search, this.#draft, definition);
-    if (!(yield* overlay.addUnbuilt())) return overlay.builtShare;
-    yield* overlay.addChanges();
-    if (moment !== null) moment.definition = definition;
+    if (!(yield* overlay.addUnbuilt(query))) return overlay.builtShare;
+    yield* overlay.addChanges(query !== null);
+    if (moment !== null) {
+      moment.definition = definition;
+      moment.logTime = this.#draft.logTime;
+    }
     return new IndexReader(this.#search, this.#draft, overlay);
   }
 
@@ -124,6 +132,28 @@ export class DraftSearch {
     const overlay = new Overlay(this.#search, this.#draft, definition);
     yield* overlay.addChanges();
     return statusOf(this.#state, overlay);
+  }
+
+  /** Whether SKIPINITIALSCAN would have keys to skip. A copy takes whatever its source has accepted. */
+  *hasKeysOf(definition: Definition): Job<boolean> {
+    const state = this.#state;
+    const draft = this.#draft;
+    if (takesWholeCopy(state)) return false;
+    for (const key of draft.changed.slice(0, draft.changedCount)) {
+      const isTyped =
+        key.database === 0 && key.exists && key.type === KEY_TYPES[definition.keyType];
+      if (isTyped && coversKey(definition, nameIn(key.key, key))) return true;
+    }
+    if (draft.isFlushed(0)) return false;
+    if (state.tables[0]!.keys > UNBUILT.KEYS_MAX) return true;
+    const walk = new TableIterator(state.tables[0]!);
+    for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+      const name = coveredName(state, walk.address, definition);
+      if (name !== null && findKey(draft, name).exists) return true;
+      draft.budget.spent += WORK.KEY / 4;
+      if (draft.isDue) yield;
+    }
+    return false;
   }
 
   /** Only with USES_RIGHTS: whether the caller has this ACCESS to all keys with the prefix. */
@@ -169,8 +199,9 @@ export class DraftSearch {
       for (const definition of covering(dropping, name, update))
         update.deleteName(definition, name);
       if (key.hasOnlyNewDeadline) continue;
-      const isPassed = (index: Definition): boolean => key.hashHigh < search.builtOf(index);
-      const passed = covering(indexes, name, update).filter(isPassed);
+      const passed = covering(withSuccessor(indexes, update.successor), name, update).filter(
+        (index) => heldAs(index, search.progressOf(index), key.hashHigh) !== null,
+      );
       const bytes = passed.length === 0 ? 0 : yield* this.#indexKey(update, passed, key, name);
       if (bytes === null) return false;
       pageBytes += bytes;
@@ -191,33 +222,44 @@ export class DraftSearch {
     // A copy cannot split one key, which its source may have indexed in a build.
     const workMax = takesWholeCopy(this.#state) ? Number.POSITIVE_INFINITY : REQUEST_WORK_MAX;
     let pageBytes = 0;
-    for (const definition of indexes) {
+    for (const index of indexes) {
+      const definition = heldAs(index, search.progressOf(index), key.hashHigh)!;
+      const isCounted = index !== update.successor;
       const source = sourceOf(draft, key, definition, 'stored');
-      if (source !== null && update.work > workMax) return null;
-      const outcome = yield* analyze(definition, source, update);
-      const { workBytes } = draft;
-      yield* update.put(definition, name, outcome);
-      pageBytes += draft.workBytes - workBytes;
+      if (isCounted && source !== null && update.work > workMax) return null;
+      const job = function* (): Job {
+        const stored = source === null ? '' : update.fingerprintOf(definition, name);
+        const outcome = yield* analyze(definition, source, update, stored);
+        const { workBytes } = draft;
+        yield* update.put(definition, name, outcome);
+        if (isCounted) pageBytes += draft.workBytes - workBytes;
+      };
+      yield* update.within(index, job());
     }
     // A pause begins the count again. The key has then taken a large part of a turn.
     search.noteWork(budget.spent >= spent ? budget.spent - spent : budget.limit);
     return pageBytes;
   }
 
-  /** Removes the cells of dropped indexes, and starts the build of new ones. */
+  /** Removes the cells of dropped indexes, and starts the builds of new and altered ones. */
   *#followCatalog(update: IndexUpdate): Job {
     const search = this.#search;
     const before = byId(search.catalog);
     const after = byId(this.catalog);
-    const begun = new Set(this.catalog.dropping);
-    for (const definition of search.catalog.dropping) begun.delete(definition);
+    const begun = new Set(this.catalog.dropping.map(({ id }) => id));
+    for (const { id } of search.catalog.dropping) begun.delete(id);
     for (const [id, definition] of before) {
       if (!after.has(id)) update.drop(definition);
-      else if (begun.has(definition)) update.dropAllButNames(definition);
+      else if (begun.has(id)) update.dropAllButNames(definition);
       if (search.isDue) yield;
     }
     for (const definition of this.catalog.indexes) {
-      if (!before.has(definition.id)) update.setBuilt(definition, 0);
+      if (before.get(definition.id) !== definition)
+        update.setProgress(definition, search.progressOf(definition));
     }
+    const [old, { successor }] = [search.successor, update];
+    if (old === null || old === successor) return;
+    if (old.id !== successor?.id) update.drop(old);
+    else update.setProgress(successor, search.progressOf(successor));
   }
 }

@@ -5,13 +5,15 @@
 
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
-import type { Attribute, Definition } from '../definitions/definition.ts';
+import { type Attribute, type Definition, FORMAT } from '../definitions/definition.ts';
 import {
   FIRST_UNSTORED,
   type Length,
+  NO_DOCUMENT,
   type NumberEntries,
   type NumberRange,
   type Postings,
@@ -28,12 +30,14 @@ import {
   numberTerm,
   tagsStart,
   textTerm,
+  u32,
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
 import type { Lengths } from './lengths.ts';
 import { CellList, documentsByKey, termsFrom } from './lists.ts';
 import type { Overlay } from './overlay.ts';
+import { PackedList } from './packed-list.ts';
 import type { SearchIndexes } from './search-indexes.ts';
 
 /** The work of making a draft with its buffer. */
@@ -42,7 +46,7 @@ const NO_DOCUMENTS: ReadonlySet<number> = new Set();
 
 export class IndexReader {
   readonly definition: Definition;
-  /** These two are always exact: the number of documents, and the sum of their lengths. */
+  /** These two are exact unless `listsExpired`: the number of documents, and the sum of their lengths. */
   readonly documentCount: number;
   readonly totalLength: number;
   /** The stored documents that the reader leaves out. Their keys have changed or expired. */
@@ -53,6 +57,10 @@ export class IndexReader {
   readonly unstoredVectors: readonly Vectors[];
   /** True if nothing is hidden, which is the usual case. */
   readonly areSizesExact: boolean;
+  /** So many of the first attributes can be searched. FT.ALTER is still indexing the others. */
+  readonly builtAttributes: number;
+  /** So many keys have expired that `hidden` lacks them. A search must ask `hasExpired` for each match. */
+  readonly listsExpired: boolean;
   readonly #search: SearchIndexes;
   readonly #state: StoreState;
   readonly #draft: Draft;
@@ -77,10 +85,26 @@ export class IndexReader {
     this.hidden = overlay.hidden;
     this.unstoredVectors = overlay.vectors;
     this.areSizesExact = overlay.hidden.size === 0;
+    this.builtAttributes = overlay.builtAttributes;
+    this.listsExpired = overlay.listsExpired;
+  }
+
+  /** It refuses an attribute that some documents still lack. */
+  demandBuilt({ position, name }: Attribute): void {
+    if (position < this.builtAttributes) return;
+    refuse(
+      `ERR The field '${name}' of the index '${this.definition.name}' is still being built ` +
+        `(${Math.floor(100 * this.#overlay.builtShare)} %). Try again when FT.INFO shows that indexing is 0.`,
+    );
+  }
+
+  hasExpired(document: number): boolean {
+    this.#overlay.spend(WORK.KEY);
+    return document < FIRST_UNSTORED && !findKey(this.#emptyDraft(), this.keyOf(document)).exists;
   }
 
   all(): CellList {
-    return this.#postings(KIND.DOCUMENT);
+    return this.#cells(KIND.DOCUMENT);
   }
 
   /** All documents: first those from FIRST_UNSTORED on, then the others in the order of their keys. */
@@ -115,6 +139,7 @@ export class IndexReader {
 
   /** For NUMERIC, and for the scores of GEO. */
   numbers(attribute: Attribute, range: NumberRange, isDescending = false): NumberEntries {
+    this.demandBuilt(attribute);
     const { head } = this.#overlay;
     const { min, max, excludesMin, excludesMax } = range;
     const low = head + numberTerm(attribute, min) + (excludesMin ? AFTER_DOCUMENTS : '');
@@ -198,7 +223,21 @@ export class IndexReader {
     return source;
   }
 
-  #postings(term: string): CellList {
+  #postings(term: string): Postings {
+    const overlay = this.#overlay;
+    if (this.definition.format === FORMAT.PLAIN) return this.#cells(term);
+    const start = overlay.head + term;
+    // No stored block has such a bound.
+    const added = { low: start + u32(FIRST_UNSTORED), high: start + u32(NO_DOCUMENT), start };
+    const isEmpty = overlay.keys.length === 0;
+    return new PackedList(
+      overlay,
+      term,
+      isEmpty ? null : new CellList(this.#state, overlay, added),
+    );
+  }
+
+  #cells(term: string): CellList {
     const low = this.#overlay.head + term;
     return new CellList(this.#state, this.#overlay, { low, high: low + AFTER_DOCUMENTS });
   }

@@ -4,12 +4,23 @@
  * It remembers the tree's totals. So it is valid only until another cursor changes the tree, or a
  * request's changes are undone.
  */
-import { getU16 } from '../../../../base/bytes.ts';
-import { CELL_OVERHEAD_BYTES, type Ranks, type Span } from '../../../commands/collection.ts';
+import { concatBytes, getU16 } from '../../../../base/bytes.ts';
+import {
+  CELL_OVERHEAD_BYTES,
+  type Ranks,
+  type Span,
+  spanOf,
+  viewOf,
+} from '../../../commands/collection.ts';
 import { newPart, type Part } from '../../../engine/collections/cursor.ts';
 import { derivedRoot, setDerivedRoot } from '../../../engine/collections/garbage.ts';
 import { CHILD, getU48, PAGE, quotaOfCell } from '../../../engine/collections/page.ts';
-import { cutRange, insertIntoLeaf } from '../../../engine/collections/reshape.ts';
+import {
+  cutFromLeaf,
+  cutRange,
+  insertIntoLeaf,
+  replaceInLeaf,
+} from '../../../engine/collections/reshape.ts';
 import { storedSpace } from '../../../engine/collections/stored-space.ts';
 import { StoredTree } from '../../../engine/collections/stored-tree.ts';
 import type { StoreState } from '../../../engine/state.ts';
@@ -64,7 +75,21 @@ export class IndexTree extends StoredTree {
   }
 
   totalsOf(definition: Definition): Totals {
-    return totalsIn(this.get(headOf(definition) + KIND.TOTALS));
+    return totalsIn(definition, this.get(headOf(definition) + KIND.TOTALS));
+  }
+
+  /** What one index counts towards the quota. */
+  bytesOfIndex(definition: Definition): number {
+    const head = headOf(definition);
+    const { vectorBytes, correctionBytes } = this.totalsOf(definition);
+    return this.bytesOf(head, head + KIND.END) + vectorBytes + correctionBytes;
+  }
+
+  /** Moves to the first cell from this key on, which must exist. */
+  moveFrom(key: string): void {
+    this.locate(KEY.spanOf(key));
+    if (this.at < this.end) this.load();
+    else this.seek(this.rank);
   }
 
   /** Moves to the first cell from this key on, if there is one. Returns its rank, or `count`. */
@@ -86,13 +111,8 @@ export class IndexTree extends StoredTree {
 
   /** Adds the cell or replaces its value. It changes no page if the cell is there already. */
   put(key: string, value: string): void {
-    const { pages, budget } = this.space;
-    if (this.root === 0) {
-      this.create();
-      setDerivedRoot(pages, this.root);
-    }
-    const sought = KEY.spanOf(key);
-    budget.spent += value.length;
+    const sought = this.#prepare(key);
+    this.space.budget.spent += value.length;
     if (this.locate(sought)) {
       this.load();
       if (spells(this.value, value)) return;
@@ -100,6 +120,32 @@ export class IndexTree extends StoredTree {
       this.locate(sought);
     }
     insertIntoLeaf(this, sought, VALUE.spanOf(value));
+  }
+
+  /** Adds the cell or replaces its value, where it lies. */
+  putSpan(key: string, value: Span): void {
+    const sought = this.#prepare(key);
+    if (this.locate(sought) && this.load()) this.replaceEnd(this.value.bytes, value);
+    else insertIntoLeaf(this, sought, value);
+  }
+
+  /** Replaces so many of the last bytes of the current cell's value. The cursor is nowhere afterwards. */
+  replaceEnd(bytes: number, end: Span): void {
+    if (replaceInLeaf(this, bytes, end)) return;
+    const { key, value } = this;
+    const keyCopy = spanOf(viewOf(key).slice());
+    const whole = concatBytes([viewOf(value).subarray(0, value.bytes - bytes), viewOf(end)]);
+    cutFromLeaf(this, 1);
+    insertIntoLeaf(this, keyCopy, spanOf(whole));
+  }
+
+  /** Creates the tree if it is missing, and returns the key's bytes. */
+  #prepare(key: string): Span {
+    if (this.root === 0) {
+      this.create();
+      setDerivedRoot(this.space.pages, this.root);
+    }
+    return KEY.spanOf(key);
   }
 
   delete(key: string): void {

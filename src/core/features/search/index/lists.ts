@@ -38,6 +38,8 @@ const NEAR_CELLS = 12;
 export interface KeyRange {
   readonly low: string;
   readonly high: string;
+  /** What precedes the document in each key, if that is not `low`. */
+  readonly start?: string;
 }
 
 /** The cells of a range whose keys end with their document. `seek` needs a range of one term. */
@@ -45,7 +47,7 @@ export class CellList implements Postings, NumberEntries {
   readonly size: number;
   readonly #overlay: Overlay;
   readonly #tree: IndexTree;
-  readonly #low: string;
+  readonly #start: string;
   readonly #step: number;
   /** The stored cells are the ranks [from, to), and the overlay's are these places of its keys. */
   readonly #from: number;
@@ -62,10 +64,11 @@ export class CellList implements Postings, NumberEntries {
   /** The list has no document from this one up to the current one. */
   #gapFrom = 0;
 
-  constructor(state: StoreState, overlay: Overlay, { low, high }: KeyRange, isDescending = false) {
+  constructor(state: StoreState, overlay: Overlay, range: KeyRange, isDescending = false) {
+    const { low, high } = range;
     this.#overlay = overlay;
     this.#tree = new IndexTree(state);
-    this.#low = low;
+    this.#start = range.start ?? low;
     this.#step = isDescending ? -1 : 1;
     const { from, to } = this.#tree.ranksOf(low, high);
     if (from < to) this.#treeRank = from;
@@ -96,7 +99,7 @@ export class CellList implements Postings, NumberEntries {
       for (let left = 2 * NEAR_CELLS; left > 0 && this.#document < document; left--) this.next();
     }
     if (document >= this.#gapFrom && document <= this.#document) return this.#document;
-    const key = this.#low + u32(document);
+    const key = this.#start + u32(document);
     if (this.#from < this.#to) {
       this.#rank = this.#tree.rankOf(key);
       this.#treeRank = this.#rank < this.#to ? this.#rank : NOWHERE;

@@ -10,6 +10,10 @@ import { Heap } from '../../../../base/heap.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
+import { SINCE } from '../../../capabilities.ts';
+import type { Arguments } from '../../../commands/arguments.ts';
+import { HAS_FIELD_DEADLINES, TYPED } from '../../../engine/collections/typed-value.ts';
+import { hasCapability } from '../../../engine/databases.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
@@ -17,6 +21,7 @@ import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { COMPLETE } from '../../ranges/public.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
+import { QUERY_BYTES_MAX } from '../query/limits.ts';
 import { type Analysis, analyze } from './analysis.ts';
 import {
   AFTER_DOCUMENTS,
@@ -36,6 +41,10 @@ import { REQUEST_WORK_MAX } from './update.ts';
 
 /** A search indexes by itself what the build has not reached, if that is no more than this. */
 export const UNBUILT = { DOCUMENTS_MAX: 10_000, KEYS_MAX: 1_000_000 } as const;
+/** After FT.ALTER it is this many documents, if the search seems to use no new attribute. */
+const UNUSED_DOCUMENTS_MAX = 256;
+/** From feature level 8 on, a search leaves more expired keys than this in its lists, and tests its matches. */
+const EXPIRED_KEYS_MAX = 256;
 /** What a cell counts towards the request's limit on work, beside its bytes. */
 const CELL_BYTES = 128;
 /** The unbuilt part may take so much of that limit. */
@@ -62,9 +71,14 @@ export class Overlay implements Meter {
   readonly vectors: Vectors[] = [];
   /** The sum of the visible documents' lengths. */
   length: number;
+  /** These two are those of the reader. */
+  builtAttributes: number;
+  listsExpired = false;
   readonly #state: StoreState;
   readonly #draft: Draft;
+  /** The keys whose hash has a lower upper half have all attributes, and the others have `#ahead`. */
   readonly #built: number;
+  readonly #ahead: number;
   readonly #unsorted = new Heap<string>(byBytes);
   #bytes = 0;
   #work = 0;
@@ -76,7 +90,10 @@ export class Overlay implements Meter {
     this.definition = definition;
     this.head = headOf(definition);
     this.tree = new IndexTree(state);
-    this.#built = search.builtOf(definition);
+    const { built, passed, ahead } = search.progressOf(definition);
+    this.builtAttributes = definition.attributes.length;
+    this.#built = passed === this.builtAttributes ? built : 0;
+    this.#ahead = ahead;
     this.length = this.tree.totalsOf(definition).length;
     const start = this.head + KIND.DOCUMENT;
     const { from, to } = this.tree.ranksOf(start, start + AFTER_DOCUMENTS);
@@ -103,16 +120,34 @@ export class Overlay implements Meter {
     return this.#draft.isDue;
   }
 
-  /** Adds the keys that the build has not reached. False: they are too many. */
-  *addUnbuilt(): Job<boolean> {
+  /** Adds the keys that the build has not reached. False: they are too many. A search may do without new attributes. */
+  *addUnbuilt(query: Arguments | null): Job<boolean> {
     if (this.#built === COMPLETE || this.#draft.isFlushed(0)) return true;
+    if (query === null || this.#ahead === 0) return yield* this.#addUnbuilt(UNBUILT.DOCUMENTS_MAX);
+    const most = this.#mayUseNew(query) ? UNBUILT.DOCUMENTS_MAX : UNUSED_DOCUMENTS_MAX;
+    const isNear = this.storedCount * (1 - this.builtShare) <= 2 * most;
+    if (!(isNear && (yield* this.#addUnbuilt(most)))) this.builtAttributes = this.#ahead;
+    return true;
+  }
+
+  /** A wrong guess costs only time, or an error that says to try again. Any word may count in a TEXT. */
+  #mayUseNew(query: Arguments): boolean {
+    const added = this.definition.attributes.slice(this.#ahead);
+    if (query.spanBytes > QUERY_BYTES_MAX || added.some(({ type }) => type === 'TEXT')) return true;
+    const words = Array.from({ length: query.count - 2 }, (_, word) => query.text(2 + word));
+    const text = words.join(' ').replaceAll('\\', '');
+    this.spend(text.length * added.length);
+    return added.some(({ name }) => text.includes(name));
+  }
+
+  *#addUnbuilt(documentsMax: number): Job<boolean> {
     const table = this.#state.tables[0]!;
     if (table.keys * (1 - this.builtShare) > UNBUILT.KEYS_MAX) return false;
     const names: string[] = [];
     const walk = new TableIterator(table);
     for (walk.seek(this.#built, 0); walk.address !== 0; walk.next()) {
       const name = coveredName(this.#state, walk.address, this.definition);
-      if (name !== null && names.push(name) > UNBUILT.DOCUMENTS_MAX) return false;
+      if (name !== null && names.push(name) > documentsMax) return false;
       this.spend(WORK.KEY / 4);
       if (this.isDue) yield;
     }
@@ -124,7 +159,7 @@ export class Overlay implements Meter {
   }
 
   /** Adds the request's own writes and what has expired. Call it last. */
-  *addChanges(): Job {
+  *addChanges(isSearch = false): Job {
     const draft = this.#draft;
     for (let row = 0; row < draft.changedCount; row++) {
       const key = draft.changed[row]!;
@@ -133,7 +168,7 @@ export class Overlay implements Meter {
       if (name !== null && coversKey(this.definition, name)) yield* this.#refresh(name);
       if (this.isDue) yield;
     }
-    if (!draft.isFlushed(0)) yield* this.#addExpired();
+    if (!draft.isFlushed(0)) yield* this.#addExpired(isSearch);
     for (let key = this.#unsorted.pop(); key !== null; key = this.#unsorted.pop()) {
       this.keys.push(key);
       this.spend(SORT_WORK);
@@ -142,16 +177,24 @@ export class Overlay implements Meter {
   }
 
   /** Finding a key in the draft also notes the deadline for which a read must wait. */
-  *#addExpired(): Job {
+  *#addExpired(isSearch: boolean): Job {
     const state = this.#state;
     const { budget } = state;
     const time = Math.max(this.#draft.logTime, state.scratch.transaction.sentAt);
+    const table = state.tables[0]!;
+    const mayList = isSearch && hasCapability(state, SINCE.packedIndexes);
+    this.listsExpired = mayList && table.countExpired(time, EXPIRED_KEYS_MAX) >= EXPIRED_KEYS_MAX;
+    if (this.listsExpired) this.#draft.noteDeadline(this.#draft.logTime);
+    // A hash that has lost only some fields may match other queries now, so it is always indexed again.
+    if (this.listsExpired && table.expiringHashes === 0) return;
     const names = new Heap<string>(byBytes);
     // Replicas find them in different orders. So each costs the same here, and they are sorted first.
-    for (const address of state.tables[0]!.expired(time)) {
+    for (const address of table.expired(time)) {
       const { spent } = budget;
       const name = coveredName(state, address, this.definition);
-      if (name !== null) names.push(name);
+      const { bytes, valueAt } = state.scratch.record;
+      const isLeft = this.listsExpired && bytes[valueAt + TYPED.TREES]! < HAS_FIELD_DEADLINES;
+      if (name !== null && !isLeft) names.push(name);
       budget.spent = spent;
       this.spend(WORK.KEY);
       if (this.isDue) yield;
@@ -186,10 +229,7 @@ export class Overlay implements Meter {
     this.vectors.push(analysis.vectors);
     this.length += analysis.length;
     this.#hold(analysis.vectorBytes);
-    this.#addCell(
-      head + KIND.DOCUMENT + number,
-      documentValue(name, analysis, analysis.terms.keys()),
-    );
+    this.#addCell(head + KIND.DOCUMENT + number, documentValue(name, analysis));
     for (const [term, value] of analysis.terms) {
       this.#addCell(head + term + number, value);
       if (this.isDue) yield;

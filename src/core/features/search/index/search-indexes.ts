@@ -34,11 +34,13 @@ import {
 import type { Definition } from '../definitions/definition.ts';
 import { momentOf } from '../moments/moment.ts';
 import { PostponedReads } from '../moments/postponed-reads.ts';
-import { nameIn } from './cells.ts';
+import { headOf, nameIn } from './cells.ts';
 import { changedName, DraftSearch } from './draft-search.ts';
 import { IndexTree } from './index-tree.ts';
 import { Lengths } from './lengths.ts';
-import { analyzeStored } from './stored-keys.ts';
+import { heldAs, NOT_BUILT, type Progress, progressFor } from './progress.ts';
+import { successorIn, withSuccessor } from './rebuild.ts';
+import { indexStored } from './stored-keys.ts';
 import { covering, IndexUpdate, STEP_WORK_MAX } from './update.ts';
 import { VectorStore } from './vectors/vector-store.ts';
 
@@ -55,9 +57,12 @@ interface StaleKey {
 export class SearchIndexes implements Derived, Meter {
   catalog: SearchCatalog = NO_INDEXES;
   isUsed = false;
-  /** The indexes whose build has not ended, in the order of the catalog, and their `Totals.built`. */
-  unbuilt: ReadonlyMap<Definition, number> = new Map();
-  /** An index is unbuilt, or its keys are being deleted (background.ts). */
+  /** The indexes whose build, or pass for FT.ALTER, has not ended. They are in the order of the catalog. */
+  unbuilt: ReadonlySet<Definition> = new Set();
+  /** The index that will replace a PLAIN one (rebuild.ts), and what it will count towards the quota. */
+  successor: Definition | null = null;
+  successorBytes = 0;
+  /** An index is unbuilt or PLAIN, or its keys are being deleted (background.ts). */
   isBusy = false;
   /** The tree is out of date until `catchUp` has ended. */
   isBehind = false;
@@ -67,13 +72,15 @@ export class SearchIndexes implements Derived, Meter {
   meanWork = 32 * WORK.KEY;
   /** This node's packed copy of the documents' vectors. */
   readonly vectors: VectorStore;
-  /** This node's copies of the documents' lengths, for the indexes that a search has scored. */
-  readonly lengths = new Map<Definition, Lengths>();
+  /** This node's copies of the documents' lengths, by the heads of the indexes that a search has scored. */
+  readonly lengths = new Map<string, Lengths>();
   /** The long searches that this replica has begun. */
   readonly postponed: PostponedReads;
   /** Null: the running request has not used the indexes. */
   request: DraftSearch | null = null;
   readonly state: StoreState;
+  /** By the head of each index, and of the successor. */
+  #progress = new Map<string, Progress>();
   readonly #stale: StaleKey[] = [];
   #catchingUp: Job | null = null;
   #stepWork = 0;
@@ -98,25 +105,35 @@ export class SearchIndexes implements Derived, Meter {
     const state = this.state;
     this.#use(readSearchCatalog(readCatalog(state, SEARCH_RECORD)?.value));
     this.lengths.clear();
-    this.vectors.reset(this.catalog.indexes);
+    const indexes = withSuccessor(this.catalog.indexes, this.successor);
+    this.vectors.reset(indexes);
     this.bytes = 0;
+    this.successorBytes = 0;
     if (!this.isUsed) return;
     const tree = new IndexTree(state);
-    this.#addBytes(tree.quotaBytes);
-    for (const index of this.catalog.indexes) this.#addBytes(tree.totalsOf(index).vectorBytes);
+    if (this.successor !== null) this.successorBytes = tree.bytesOfIndex(this.successor);
+    this.#addBytes(tree.quotaBytes - this.successorBytes);
+    for (const index of indexes) {
+      const { vectorBytes, correctionBytes } = tree.totalsOf(index);
+      this.#addBytes(vectorBytes + correctionBytes);
+    }
   }
 
-  /** How far an index is built. One that only the running request has defined is not built at all. */
-  builtOf(definition: Definition): number {
-    return (
-      this.unbuilt.get(definition) ?? (this.catalog.indexes.includes(definition) ? COMPLETE : 0)
-    );
+  /** Call it when the feature level may have risen. */
+  followLevel(): void {
+    if (successorIn(this.state, this.catalog) !== this.successor) this.#use(this.catalog);
+  }
+
+  /** How far an index is built. The running request may have created or altered it. */
+  progressOf(definition: Definition): Progress {
+    return progressFor(definition, this.#progress.get(headOf(definition)) ?? NOT_BUILT);
   }
 
   lengthsOf(definition: Definition): Lengths {
-    const lengths = this.lengths.get(definition) ?? new Lengths(this.state, definition);
+    const head = headOf(definition);
+    const lengths = this.lengths.get(head) ?? new Lengths(this.state, definition);
     // A definition that only the running request has may yet be undone.
-    if (this.catalog.indexes.includes(definition)) this.lengths.set(definition, lengths);
+    if (this.catalog.indexes.includes(definition)) this.lengths.set(head, lengths);
     return lengths;
   }
 
@@ -207,16 +224,18 @@ export class SearchIndexes implements Derived, Meter {
   /** Returns its work. A key that has only lost fields stays among those that a dropped index deletes. */
   *#follow({ name, hashHigh }: StaleKey): Job<number> {
     const state = this.state;
-    const indexes = covering(this.catalog.indexes, name, this);
+    const indexes = covering(withSuccessor(this.catalog.indexes, this.successor), name, this);
     const dropping = hashHigh === null ? covering(this.catalog.dropping, name, this) : [];
     if (indexes.length + dropping.length === 0) return 0;
     const update = new IndexUpdate(this, this.catalog);
     for (const definition of dropping) update.deleteName(definition, name);
     for (const definition of indexes) {
-      if (hashHigh !== null && hashHigh >= this.builtOf(definition)) continue;
-      const stored =
-        hashHigh === null ? null : yield* analyzeStored(state, definition, name, update);
-      yield* update.put(definition, name, stored?.outcome ?? null);
+      const held =
+        hashHigh === null ? definition : heldAs(definition, this.progressOf(definition), hashHigh);
+      if (held === null) continue;
+      const job =
+        hashHigh === null ? update.put(held, name, null) : indexStored(state, held, name, update);
+      yield* update.within(definition, job);
       // The draft of the next analysis would undo these pages when it ends.
       state.pages.commit();
     }
@@ -229,8 +248,9 @@ export class SearchIndexes implements Derived, Meter {
   settle(update: IndexUpdate): void {
     this.state.pages.commit();
     this.#addBytes(update.addedBytes);
-    this.vectors.follow(update);
+    this.successorBytes = update.successorBytes;
     if (update.hasProgress || update.catalog !== this.catalog) this.#use(update.catalog);
+    this.vectors.follow(update);
   }
 
   #addBytes(bytes: number): void {
@@ -248,9 +268,12 @@ export class SearchIndexes implements Derived, Meter {
     this.catalog = catalog;
     this.isUsed = !isEmptyCatalog(catalog);
     const tree = this.isUsed ? new IndexTree(this.state) : null;
-    const progress = catalog.indexes.map((index) => [index, tree!.totalsOf(index).built] as const);
-    this.unbuilt = new Map(progress.filter(([, built]) => built < COMPLETE));
-    this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0;
+    this.successor = successorIn(this.state, catalog);
+    const indexes = withSuccessor(catalog.indexes, this.successor);
+    this.#progress = new Map(indexes.map((it) => [headOf(it), tree!.totalsOf(it).progress]));
+    this.unbuilt = new Set(catalog.indexes.filter((it) => this.progressOf(it).built < COMPLETE));
+    this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0 || this.successor !== null;
+    this.vectors.followDefinitions(indexes);
     if (isUsed !== this.isUsed || isBusy !== this.isBusy) renewHooks(this.state);
   }
 }

@@ -2,6 +2,7 @@
 
 import { countedBytes, standbyRoomBytes, takesWholeCopy } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
+import { FORMAT } from '../definitions/definition.ts';
 import { documentIn, HEAD_BYTES, KIND, textIn } from './cells.ts';
 import type { Overlay } from './overlay.ts';
 
@@ -10,7 +11,10 @@ export type IndexStatus = ReturnType<typeof statusOf>;
 /** Only `documents` includes the request's own writes. Sizes are those that the quota counts. */
 export function statusOf(state: StoreState, overlay: Overlay) {
   const { tree, head, definition, builtShare } = overlay;
-  const entries = tree.ranksOf(head + KIND.TAG, head + KIND.END);
+  const totals = tree.totalsOf(definition);
+  const [first, end] =
+    definition.format === FORMAT.PLAIN ? [KIND.TAG, KIND.END] : [KIND.NUMBER, KIND.MISSING];
+  const cells = tree.ranksOf(head + first, head + end);
   const documents = tree.ranksOf(head + KIND.DOCUMENT, head + KIND.TAG);
   const hasDocuments = documents.from < documents.to && tree.seek(documents.to - 1);
   const documentLimit = hasDocuments ? documentIn(tree.key) + 1 : 0;
@@ -31,11 +35,11 @@ export function statusOf(state: StoreState, overlay: Overlay) {
     /** One more than the highest stored document. */
     documentLimit,
     /** The entries of all words, stems, tags and numbers, and their bytes. */
-    entries: entries.to - entries.from,
-    entryBytes: tree.bytesOf(head + KIND.TAG, head + KIND.END),
+    entries: totals.entries + cells.to - cells.from,
+    entryBytes: tree.bytesOf(head + KIND.TAG, head + KIND.END) + totals.correctionBytes,
     documentBytes: tree.bytesOf(head + KIND.DOCUMENT, head + KIND.TAG),
     keyBytes: tree.bytesOf(head + KIND.TOTALS, head + KIND.DOCUMENT),
-    vectorBytes: tree.totalsOf(definition).vectorBytes,
+    vectorBytes: totals.vectorBytes,
     /** The keys that cannot be indexed, and the first of them. */
     failures: failures.to - failures.from,
     failure,

@@ -8,6 +8,7 @@ import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition
 import { analyze, type Outcome } from './analysis.ts';
 import { nameIn } from './cells.ts';
 import { findKey, sourceOf } from './key-source.ts';
+import type { IndexUpdate } from './update.ts';
 
 /** The name of the record at this address, if the index covers it and it has the index's type. */
 export function coveredName(state: StoreState, address: number, definition: Definition) {
@@ -30,13 +31,28 @@ export function* analyzeStored(
   definition: Definition,
   name: string,
   meter: Meter,
+  fingerprint = '',
 ): Job<{ readonly outcome: Outcome; readonly bytes: number }> {
   const { draft } = state.scratch.transaction;
   draft.begin(state);
   draft.logTime = 0;
   const key = findKey(draft, name);
-  const outcome = yield* analyze(definition, sourceOf(draft, key, definition, 'stored'), meter);
+  const source = sourceOf(draft, key, definition, 'stored');
+  const outcome = yield* analyze(definition, source, meter, fingerprint);
   const bytes = key.logicalBytes;
   draft.end();
   return { outcome, bytes };
+}
+
+/** Makes the index hold the key as it is stored. The conditions of `analyzeStored` hold. */
+export function* indexStored(
+  state: StoreState,
+  definition: Definition,
+  name: string,
+  update: IndexUpdate,
+) {
+  const fingerprint = update.fingerprintOf(definition, name);
+  const stored = yield* analyzeStored(state, definition, name, update, fingerprint);
+  yield* update.put(definition, name, stored.outcome);
+  return stored;
 }

@@ -11,15 +11,17 @@ import { type Budget, WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import type { SearchCatalog } from '../definitions/catalog.ts';
-import { coversKey, type Definition } from '../definitions/definition.ts';
+import { coversKey, type Definition, FORMAT } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
 import type { Analysis, Outcome } from './analysis.ts';
+import { isListed, ListWriter } from './blocks.ts';
 import {
   AFTER_DOCUMENTS,
   DocumentCell,
   type DocumentSizes,
   documentIn,
   documentValue,
+  hasShortTotals,
   headOf,
   KIND,
   type Totals,
@@ -28,6 +30,8 @@ import {
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import type { Lengths } from './lengths.ts';
+import { type Progress, progressFor } from './progress.ts';
+import { successorIn } from './rebuild.ts';
 import type { SearchIndexes } from './search-indexes.ts';
 
 export interface DocumentChange {
@@ -57,6 +61,9 @@ export class IndexUpdate implements Meter {
   readonly changes: DocumentChange[] = [];
   readonly dropped: Definition[] = [];
   readonly tree: IndexTree;
+  /** The index that replaces a PLAIN one of that catalog (rebuild.ts), and its bytes after `finish`. */
+  readonly successor: Definition | null;
+  successorBytes = 0;
   /** The update has changed how far an index is built. */
   hasProgress = false;
   /** The bytes of the vectors in `changes`. */
@@ -67,15 +74,22 @@ export class IndexUpdate implements Meter {
    */
   work = 0;
   readonly #budget: Budget;
-  readonly #lengths: ReadonlyMap<Definition, Lengths>;
+  readonly #lengths: ReadonlyMap<string, Lengths>;
   readonly #postponed: SearchIndexes['postponed'];
   readonly #treeBytesBefore: number;
-  readonly #totals = new Map<Definition, Totals>();
-  #addedVectorBytes = 0;
+  /** By the head of their index. */
+  readonly #totals = new Map<string, Totals>();
+  /** What it adds to the quota beside the bytes of cells. */
+  #otherBytes: number;
 
-  constructor({ state, lengths, postponed }: SearchIndexes, catalog: SearchCatalog) {
+  constructor(
+    { state, lengths, postponed, successorBytes }: SearchIndexes,
+    catalog: SearchCatalog,
+  ) {
     this.catalog = catalog;
     this.tree = new IndexTree(state);
+    this.successor = successorIn(state, catalog);
+    this.#otherBytes = successorBytes;
     this.#budget = state.budget;
     this.#lengths = lengths;
     this.#postponed = postponed;
@@ -93,12 +107,12 @@ export class IndexUpdate implements Meter {
 
   /** What it adds to the quota, after `finish`. */
   get addedBytes(): number {
-    return this.tree.quotaBytes - this.#treeBytesBefore + this.#addedVectorBytes;
+    return this.tree.quotaBytes - this.#treeBytesBefore + this.#otherBytes - this.successorBytes;
   }
 
   /** Call it before any other change of that index. */
   drop(definition: Definition): void {
-    this.#addedVectorBytes -= this.tree.totalsOf(definition).vectorBytes;
+    this.#uncount(definition);
     this.tree.deleteRange(headOf(definition), headOf(definition) + KIND.END);
     this.dropped.push(definition);
   }
@@ -107,10 +121,15 @@ export class IndexUpdate implements Meter {
   dropAllButNames(definition: Definition): void {
     const { tree } = this;
     const head = headOf(definition);
-    this.#addedVectorBytes -= tree.totalsOf(definition).vectorBytes;
+    this.#uncount(definition);
     tree.delete(head + KIND.TOTALS);
     tree.deleteRange(head + KIND.FAILURE, head + KIND.END);
     this.dropped.push(definition);
+  }
+
+  #uncount(definition: Definition): void {
+    const { vectorBytes, correctionBytes } = this.tree.totalsOf(definition);
+    this.#otherBytes -= vectorBytes + correctionBytes;
   }
 
   /** Takes a key off the names that `dropAllButNames` has left. */
@@ -119,9 +138,30 @@ export class IndexUpdate implements Meter {
     this.tree.delete(headOf(definition) + KIND.NAME + key);
   }
 
-  setBuilt(definition: Definition, built: number): void {
-    this.#totalsOf(definition).built = built;
+  setProgress(definition: Definition, progress: Progress): void {
+    const totals = this.#totalsOf(definition);
+    totals.progress = progressFor(definition, progress);
+    totals.isShort = hasShortTotals(definition, totals.progress);
     this.hasProgress = true;
+  }
+
+  /** What `analyze` takes as `stored`. */
+  fingerprintOf(definition: Definition, key: string): string {
+    if (definition.format === FORMAT.PLAIN) return '';
+    const head = headOf(definition);
+    const name = this.tree.get(head + KIND.NAME + key);
+    if (name === null) return '';
+    const cell = this.tree.get(head + KIND.DOCUMENT + u32(documentIn(name)))!;
+    return new DocumentCell(cell).fingerprint;
+  }
+
+  /** Runs a job for this index. The work for the successor counts towards no limit. */
+  *within(definition: Definition, job: Job<unknown>): Job {
+    const { work, heldBytes } = this;
+    yield* job;
+    if (definition !== this.successor) return;
+    this.work = work;
+    this.heldBytes = heldBytes;
   }
 
   /** Makes the index hold this outcome for the key. It changes only the cells that differ. */
@@ -130,6 +170,7 @@ export class IndexUpdate implements Meter {
     const head = headOf(definition);
     this.work += KEY_WORK + WORK.STEP * key.length;
     if (this.isDue) yield;
+    if (typeof outcome === 'object' && outcome?.kept === 'all') return;
     const name = tree.get(head + KIND.NAME + key);
     const stored = name === null ? null : documentIn(name);
     if (typeof outcome === 'string') tree.put(head + KIND.FAILURE + key, outcome);
@@ -139,43 +180,65 @@ export class IndexUpdate implements Meter {
     const document = stored ?? this.#freeDocument(head);
     const number = u32(document);
     const old = stored === null ? null : new DocumentCell(tree.get(head + KIND.DOCUMENT + number)!);
-    const oldTerms = new Set(old?.terms());
+    const keepsTexts = analysis?.kept === 'texts';
+    const keptWords = keepsTexts ? old!.packedWords : undefined;
+    const oldTerms = new Set(old?.terms(!keepsTexts));
     this.work += TERM_WORK * Math.max(oldTerms.size, analysis?.terms.size ?? 0);
-    yield* this.#replaceTerms({ head, number }, oldTerms, analysis?.terms ?? NO_TERMS);
-    if (analysis === null) {
+    yield* this.#replaceTerms(definition, document, oldTerms, analysis?.terms ?? NO_TERMS);
+    const { length, frequencyMax } = old ?? NO_SIZES;
+    const now = keepsTexts ? { ...analysis, length, frequencyMax } : analysis;
+    if (now === null) {
       tree.delete(head + KIND.NAME + key);
       tree.delete(head + KIND.DOCUMENT + number);
     } else {
       if (stored === null) tree.put(head + KIND.NAME + key, number);
-      tree.put(head + KIND.DOCUMENT + number, documentValue(key, analysis, analysis.terms.keys()));
+      tree.put(head + KIND.DOCUMENT + number, documentValue(key, now, keptWords));
     }
-    this.#lengths.get(definition)?.forget(document);
-    this.#postponed.noteDocument(definition, document);
-    this.#count(definition, document, old ?? NO_SIZES, analysis);
+    this.#lengths.get(head)?.forget(document);
+    if (this.successor === null || head !== headOf(this.successor))
+      this.#postponed.noteDocument(definition, document);
+    this.#count(definition, document, old ?? NO_SIZES, now);
   }
 
   /** Writes the totals. Call it once, after the last change. */
   finish(): void {
-    for (const [definition, totals] of this.#totals) {
-      this.tree.put(headOf(definition) + KIND.TOTALS, totalsValue(totals));
-    }
+    const { tree, successor } = this;
+    for (const [head, totals] of this.#totals) tree.put(head + KIND.TOTALS, totalsValue(totals));
+    this.successorBytes = successor === null ? 0 : tree.bytesOfIndex(successor);
   }
 
   *#replaceTerms(
-    { head, number }: { readonly head: string; readonly number: string },
+    definition: Definition,
+    document: number,
     oldTerms: ReadonlySet<string>,
     terms: ReadonlyMap<string, string>,
   ): Job {
     const { tree } = this;
     const budget = this.#budget;
+    const [head, number] = [headOf(definition), u32(document)];
+    const lists = definition.format === FORMAT.PACKED ? new ListWriter(tree, head) : null;
+    let blockBytes = 0;
+    const put = (term: string, value: string | null): void => {
+      if (lists !== null && isListed(term)) {
+        const before = tree.bytes;
+        lists.put(term, document, value);
+        blockBytes += tree.bytes - before;
+      } else if (value === null) tree.delete(head + term + number);
+      else tree.put(head + term + number, value);
+    };
     for (const term of oldTerms) {
-      if (!terms.has(term)) tree.delete(head + term + number);
+      if (!terms.has(term)) put(term, null);
       if (budget.isSpent) yield;
     }
     for (const [term, value] of terms) {
-      if (value !== '' || !oldTerms.has(term)) tree.put(head + term + number, value);
+      if (value !== '' || !oldTerms.has(term)) put(term, value);
       if (budget.isSpent) yield;
     }
+    if (lists === null) return;
+    const totals = this.#totalsOf(definition);
+    totals.entries += lists.entries;
+    totals.correctionBytes += lists.countedBytes - blockBytes;
+    this.#otherBytes += lists.countedBytes - blockBytes;
   }
 
   #count(definition: Definition, document: number, old: DocumentSizes, now: Analysis | null): void {
@@ -183,14 +246,14 @@ export class IndexUpdate implements Meter {
     if (length !== old.length) this.#totalsOf(definition).length += length - old.length;
     if (vectorBytes === 0 && old.vectorBytes === 0) return;
     this.#totalsOf(definition).vectorBytes += vectorBytes - old.vectorBytes;
-    this.#addedVectorBytes += vectorBytes - old.vectorBytes;
+    this.#otherBytes += vectorBytes - old.vectorBytes;
     this.heldBytes += vectorBytes;
     this.changes.push({ definition, document, vectors: now?.vectors ?? null });
   }
 
   #totalsOf(definition: Definition): Totals {
-    const totals = this.#totals.get(definition) ?? this.tree.totalsOf(definition);
-    this.#totals.set(definition, totals);
+    const totals = this.#totals.get(headOf(definition)) ?? this.tree.totalsOf(definition);
+    this.#totals.set(headOf(definition), totals);
     return totals;
   }
 

@@ -53,6 +53,8 @@ type ReadPages = Pick<Pages, 'addressOf' | 'pageAt' | 'blobAt' | 'sizeAt' | 'met
 export class Moment implements ReadPages {
   /** The index that the search has opened. Until it has, it walks the store's tables, so no write may run. */
   definition: Definition | null = null;
+  /** The time at which the search judges deadlines. */
+  logTime = 0;
   /** The definitions as they were. */
   space: DraftSearch | null = null;
   /** The documents that may have changed since. The node's copies of lengths and vectors do not hold for them. */
@@ -106,7 +108,7 @@ export class Moment implements ReadPages {
     this.keptBytes += ENTRY_BYTES + pages.sizeAt(address);
   }
 
-  /** The key with this stored value is about to change or go. */
+  /** The key with this stored value is about to change or go. EMPTY: it had expired. */
   keepValue(name: string, { source, at, bytes }: Span): void {
     if (this.#keptValues.has(name)) return;
     this.#keptValues.set(name, this.#kept.add(source, at, bytes));
@@ -118,11 +120,12 @@ export class Moment implements ReadPages {
     this.changed.add(document);
   }
 
-  /** Gives a key that a draft has just found the value that it had. A search asks only for keys that existed. */
+  /** Gives a key that a draft has just found the value that it had. A search asks only for keys that were stored. */
   restore(key: DraftKey, name: string): void {
     if (key.collection !== null) return;
     const kept = this.#keptValues.get(name);
-    if (kept === undefined && !key.exists) return;
+    if (kept?.bytes === 0) key.exists = false;
+    if (!kept?.bytes && !key.exists) return;
     const { source, at, bytes } = kept ?? this.#read.add(key.value, key.valueAt, key.valueBytes);
     if (kept !== undefined) key.type = source[at]!;
     key.exists = true;

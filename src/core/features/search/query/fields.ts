@@ -73,6 +73,7 @@ export function indexedValues(
   attribute: Attribute,
   document: number,
 ): Exact[] | string[] {
+  index.demandBuilt(attribute);
   const indexed = index.document(document);
   const values = attribute.type === 'TAG' ? indexed.tags(attribute) : indexed.numbers(attribute);
   meter.count(LOOKUP_STEPS + indexed.steps);

@@ -60,7 +60,7 @@ export class Search {
   /** Every document of the index matches, with the same score. */
   get isEverything(): boolean {
     const isAll = this.#plan!.kind === 'all' && this.#query.nearest === null;
-    return isAll && this.#seesAll && !isTfIdf(this.#options.scorer);
+    return isAll && this.#seesAll && !this.index.listsExpired && !isTfIdf(this.#options.scorer);
   }
 
   *prepare(): Job {
@@ -91,12 +91,21 @@ export class Search {
     return this.#evaluator?.distances.get(name)?.get(document) ?? null;
   }
 
+  *#liveMatches(evaluator: Evaluator, candidates: Hits | null): Job<Hits> {
+    const { index, meter } = this;
+    const hits = yield* evaluator.matches(this.#plan!, candidates);
+    if (!index.listsExpired) return hits;
+    return yield* rescored(meter, hits, LOOKUP_STEPS, (document, score) =>
+      index.hasExpired(document) ? DROPPED : score,
+    );
+  }
+
   *#readableMatches(evaluator: Evaluator, candidates: Hits | null): Job<Hits> {
     const { index, meter } = this;
     const plan = this.#plan!;
     const { nearest } = this.#query;
     if (nearest === null) {
-      const hits = yield* evaluator.matches(plan, candidates);
+      const hits = yield* this.#liveMatches(evaluator, candidates);
       if (this.#seesAll) return hits;
       return yield* rescored(meter, hits, LOOKUP_STEPS, (document, score) =>
         meter.keys.mayRead(index.keyOf(document)) ? score : DROPPED,
@@ -105,13 +114,13 @@ export class Search {
     const attribute = this.#planner.vectorAttribute(nearest);
     const bounds = { count: nearest.count, radius: Number.POSITIVE_INFINITY };
     // The search for vectors checks rights itself, so that forbidden keys take no place among the nearest.
-    if (plan.kind === 'all') {
+    if (plan.kind === 'all' && !index.listsExpired) {
       return yield* evaluator.matches(
         plan,
         yield* evaluator.nearest(attribute, nearest, null, bounds),
       );
     }
-    const filtered = yield* evaluator.matches(plan, candidates);
+    const filtered = yield* this.#liveMatches(evaluator, candidates);
     const chosen = yield* evaluator.nearest(attribute, nearest, filtered, bounds);
     return yield* rescored(meter, chosen, 1, scoresIn(filtered));
   }
@@ -136,7 +145,7 @@ export function* prepareSearch(
   if (definition === null) refuse(noSuchIndex(keys, `No such index ${args.quoted(1)}`));
   options.synonyms = searchSpaceOf(keys).catalog.synonyms.get(definition.name) ?? null;
   const query = parseQuery(queryAt(args, queryWord, keys), options, definition);
-  const index = yield* openIndex(keys, definition);
+  const index = yield* openIndex(keys, definition, args);
   if (typeof index === 'string') refuse(index);
   const search = new Search(keys, index, query, options);
   yield* search.prepare();

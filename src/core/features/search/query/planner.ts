@@ -80,7 +80,10 @@ export class Planner {
 
   *plan(filter: Clause): Job<Plan> {
     const { fields, keys, filters } = this.#options;
-    const names = fields?.map((name) => ({ name, offset: 0 }));
+    // While FT.ALTER adds a TEXT attribute to a large index, a word without a field counts in the others.
+    const built = this.#texts.filter(({ position }) => position < this.#index.builtAttributes);
+    const usual = built.length < this.#texts.length ? built.map(({ name }) => name) : null;
+    const names = (fields ?? usual)?.map((name) => ({ name, offset: 0 }));
     const scope = {
       fields: names ? this.#textFields(names, null) : null,
       weight: 1,
@@ -120,6 +123,7 @@ export class Planner {
     const { definition } = this.#index;
     this.#meter.count(1 + (definition.attributes.length >>> 3));
     const attribute = attributeNamed(definition, name);
+    if (attribute !== null) this.#index.demandBuilt(attribute);
     if (attribute !== null && (type === null || attribute.type === type)) return attribute;
     if (!isStrict) return null;
     const fault = attribute === null ? 'Unknown field' : `Expected a ${type} field`;

@@ -5,6 +5,7 @@ import { equalBytes } from '../../../../../base/bytes.ts';
 import type { StoreState } from '../../../../engine/state.ts';
 import type { Definition } from '../../definitions/definition.ts';
 import { NO_DOCUMENT } from '../../definitions/reader.ts';
+import { withSuccessor } from '../rebuild.ts';
 import { searchOf } from '../search-indexes.ts';
 import { type Column, NO_ROW } from './column.ts';
 import { StoredDocuments } from './stored-documents.ts';
@@ -12,12 +13,13 @@ import { hasVectors } from './vector-store.ts';
 
 /** No request may be running. */
 export function checkVectors(state: StoreState): void {
-  const { vectors, catalog } = searchOf(state);
+  const { vectors, catalog, successor } = searchOf(state);
+  const indexes = withSuccessor(catalog.indexes, successor);
   for (const definition of vectors.definitions) {
-    const isKnown = catalog.indexes.includes(definition);
+    const isKnown = indexes.includes(definition);
     assert(isKnown, 'internal', 'packed vectors have outlived their index');
   }
-  for (const definition of catalog.indexes.filter(hasVectors)) checkIndex(state, definition);
+  for (const definition of indexes.filter(hasVectors)) checkIndex(state, definition);
 }
 
 function checkIndex(state: StoreState, definition: Definition): void {

@@ -75,13 +75,14 @@ export class Column {
     while (this.firstRowOf(document) !== NO_ROW) this.#removeFirst(document);
     for (const vector of vectors) this.#add(document, vector);
     const capacity = this.documents.length;
-    if (capacity > ROWS_MIN && 4 * this.count <= capacity) this.#resize(2 * this.count);
-    // One spare chunk keeps a document that comes and goes from allocating each time.
-    while ((this.#chunks.length - 2) * this.#chunkRows >= this.count) this.#chunks.pop();
+    if (capacity > ROWS_MIN && 2 * this.count <= capacity) this.#resize();
+    // An empty chunk stays while the one before it is nearly full, so that a document that comes and goes allocates none.
+    const needed = Math.ceil(this.count / this.#chunkRows + 1 / 8);
+    if (this.#chunks.length > needed) this.#chunks.length = needed;
   }
 
   #add(document: number, vector: Uint8Array): void {
-    if (this.count === this.documents.length) this.#resize(2 * this.count);
+    if (this.count === this.documents.length) this.#resize();
     if (this.count === this.#chunks.length * this.#chunkRows) {
       this.#chunks.push(this.#allocate(CHUNK_BYTES));
     }
@@ -116,8 +117,9 @@ export class Column {
     if (next !== NO_ROW) this.#previous[next] = row;
   }
 
-  #resize(wanted: number): void {
-    const rows = Math.max(ROWS_MIN, wanted);
+  /** Leaves room for a quarter more rows. The quota counts only the rows in use. */
+  #resize(): void {
+    const rows = this.count + Math.max(1, this.count >>> 2);
     const resized = (values: Int32Array) => grownInt32(values.subarray(0, this.count), rows);
     this.documents = resized(this.documents);
     this.#next = resized(this.#next);

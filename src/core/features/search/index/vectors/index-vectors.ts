@@ -17,7 +17,7 @@ export const LOAD_WORK = 8 * WORK.KEY;
 export class IndexVectors {
   /** By the position of the attribute. */
   readonly #columns = new Map<number, Column>();
-  readonly #definition: Definition;
+  definition: Definition;
   readonly #stored: StoredDocuments;
   readonly #allocate: Allocate;
   /** The copy has all documents below this one, and perhaps others. */
@@ -29,7 +29,7 @@ export class IndexVectors {
     allocate: Allocate,
     isComplete: boolean,
   ) {
-    this.#definition = definition;
+    this.definition = definition;
     this.#allocate = allocate;
     this.#stored = stored;
     this.#loadedBelow = isComplete ? NO_DOCUMENT : 0;
@@ -44,6 +44,8 @@ export class IndexVectors {
   }
 
   columnOf({ position, vector }: Attribute): Column {
+    // The request that has added this attribute may yet be undone.
+    if (position >= this.definition.attributes.length) return new Column(vector!, this.#allocate);
     if (!this.#columns.has(position))
       this.#columns.set(position, new Column(vector!, this.#allocate));
     return this.#columns.get(position)!;
@@ -51,7 +53,7 @@ export class IndexVectors {
 
   /** Null: the document is gone. */
   put(document: number, vectors: Vectors | null): void {
-    for (const attribute of this.#definition.attributes) {
+    for (const attribute of this.definition.attributes) {
       if (attribute.vector === null) continue;
       this.columnOf(attribute).put(document, vectors?.[attribute.position] ?? []);
     }
@@ -68,12 +70,12 @@ export class IndexVectors {
 
   /** No running request may have changed the document's key, because pages change in place. */
   load(document: number): void {
-    this.put(document, this.#stored.vectorsOf(this.#definition, document));
+    this.put(document, this.#stored.vectorsOf(this.definition, document));
   }
 
   /** One step towards being complete. No running request may have changed any key. */
   loadNext(): void {
-    const document = this.#stored.seek(this.#definition, this.#loadedBelow);
+    const document = this.#stored.seek(this.definition, this.#loadedBelow);
     if (document !== NO_DOCUMENT && !this.has(document)) this.load(document);
     this.#loadedBelow = Math.min(NO_DOCUMENT, document + 1);
   }

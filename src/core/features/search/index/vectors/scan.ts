@@ -116,7 +116,10 @@ export class Scan {
     const column = this.#column;
     let nearest: number | null = null;
     if (index.changed.has(document)) {
-      const old = this.#stored.vectorsOf(index.definition, document)?.[attribute.position] ?? [];
+      const stored = index.hidden.has(document)
+        ? null
+        : this.#stored.vectorsOf(index.definition, document, [attribute]);
+      const old = stored?.[attribute.position] ?? [];
       for (const vector of old) nearest = this.#nearer(nearest, this.#distances.to(vector));
       return nearest;
     }

@@ -9,6 +9,7 @@ import { analyze } from '../analysis.ts';
 import { AFTER_DOCUMENTS, DocumentCell, documentIn, headOf, KIND, u32 } from '../cells.ts';
 import { IndexTree } from '../index-tree.ts';
 import { findKey, sourceOf } from '../key-source.ts';
+import { searchOf } from '../search-indexes.ts';
 
 export class StoredDocuments {
   readonly #state: StoreState;
@@ -28,7 +29,11 @@ export class StoredDocuments {
   }
 
   /** Null: there is no such document. No running request may have changed its key. */
-  vectorsOf(definition: Definition, document: number): Vectors | null {
+  vectorsOf(
+    definition: Definition,
+    document: number,
+    wanted = definition.attributes,
+  ): Vectors | null {
     const state = this.#state;
     const cell = new IndexTree(state).get(headOf(definition) + KIND.DOCUMENT + u32(document));
     if (cell === null) return null;
@@ -39,8 +44,12 @@ export class StoredDocuments {
     draft.begin(state);
     // The index keeps the keys that have expired, until they are removed.
     draft.logTime = 0;
-    const source = sourceOf(draft, findKey(draft, key), definition, 'stored');
-    const attributes = definition.attributes.filter(({ vector }) => vector !== null);
+    const found = findKey(draft, key);
+    const source = sourceOf(draft, found, definition, 'stored');
+    const progress = searchOf(state).progressOf(definition);
+    // A step of the first pass that has paused has not yet moved its progress past this key.
+    const count = (found.hashHigh >= progress.built && progress.ahead) || progress.passed;
+    const attributes = wanted.filter(({ vector, position }) => vector !== null && position < count);
     const spend = (work: number): void => {
       state.budget.spent += work;
     };

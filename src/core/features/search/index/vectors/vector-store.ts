@@ -7,6 +7,7 @@ import type { StoreState } from '../../../../engine/state.ts';
 import type { Attribute, Definition } from '../../definitions/definition.ts';
 import { NO_DOCUMENT } from '../../definitions/reader.ts';
 import type { Measured, VectorQuery } from '../../vectors/nearest.ts';
+import { headOf } from '../cells.ts';
 import type { IndexReader } from '../index-reader.ts';
 import type { IndexUpdate } from '../update.ts';
 import type { Allocate } from './column.ts';
@@ -18,7 +19,8 @@ export const hasVectors = ({ attributes }: Definition): boolean =>
   attributes.some(({ vector }) => vector !== null);
 
 export class VectorStore {
-  readonly #indexes = new Map<Definition, IndexVectors>();
+  /** By the head of the index. */
+  readonly #indexes = new Map<string, IndexVectors>();
   readonly #stored: StoredDocuments;
   readonly #budget: Budget;
   readonly #allocate: Allocate;
@@ -30,7 +32,7 @@ export class VectorStore {
   }
 
   get definitions(): Iterable<Definition> {
-    return this.#indexes.keys();
+    return [...this.#indexes.values()].map(({ definition }) => definition);
   }
 
   get heldBytes(): number {
@@ -39,33 +41,47 @@ export class VectorStore {
 
   /** The index must be in the store's catalog. If no snapshot has brought it, all its documents were put. */
   of(definition: Definition): IndexVectors {
-    if (!this.#indexes.has(definition))
-      this.#indexes.set(definition, this.#newCopy(definition, true));
-    return this.#indexes.get(definition)!;
+    if (!this.#indexes.has(headOf(definition)))
+      this.#indexes.set(headOf(definition), this.#newCopy(definition, true));
+    return this.#indexes.get(headOf(definition))!;
   }
 
   #newCopy(definition: Definition, isComplete: boolean): IndexVectors {
     return new IndexVectors(definition, this.#stored, this.#allocate, isComplete);
   }
 
+  /** These are the store's indexes now. FT.ALTER may have given some of them more attributes. */
+  followDefinitions(definitions: readonly Definition[]): void {
+    for (const definition of definitions) {
+      const copy = this.#indexes.get(headOf(definition));
+      if (copy !== undefined) copy.definition = definition;
+    }
+  }
+
   /** The update has become final. */
-  follow({ dropped, changes }: IndexUpdate): void {
-    for (const definition of dropped) this.#indexes.delete(definition);
-    for (const { definition, document, vectors } of changes)
-      this.of(definition).put(document, vectors);
+  follow({ dropped, changes, catalog, successor }: IndexUpdate): void {
+    for (const definition of dropped) this.#indexes.delete(headOf(definition));
+    for (const { definition, document, vectors } of changes) {
+      // During a pass, a change may have a definition that lacks the newest attributes.
+      const head = headOf(definition);
+      const whole = () => catalog.indexes.find((it) => headOf(it) === head) ?? successor!;
+      (this.#indexes.get(head) ?? this.of(whole())).put(document, vectors);
+    }
   }
 
   /** A snapshot with these indexes has replaced the state. */
   reset(definitions: readonly Definition[]): void {
     this.#indexes.clear();
     for (const definition of definitions.filter(hasVectors)) {
-      this.#indexes.set(definition, this.#newCopy(definition, false));
+      this.#indexes.set(headOf(definition), this.#newCopy(definition, false));
     }
   }
 
   /** One slice of background work. It loads about so many small documents, outside the turn's budget. */
   doBackground(definitions: readonly Definition[], documents: number): void {
-    const definition = definitions.find((each) => this.#indexes.get(each)?.isComplete === false);
+    const definition = definitions.find(
+      (each) => this.#indexes.get(headOf(each))?.isComplete === false,
+    );
     if (definition === undefined) return;
     const vectors = this.of(definition);
     const budget = this.#budget;
@@ -87,7 +103,7 @@ export class VectorStore {
     // A write may have created the index, and may yet be undone.
     const vectors = isLoneRead
       ? this.of(definition)
-      : (this.#indexes.get(definition) ?? this.#newCopy(definition, true));
+      : (this.#indexes.get(headOf(definition)) ?? this.#newCopy(definition, true));
     const scan = new Scan(keys, { index, attribute, vectors, query: new Uint8Array(vector) });
     if (isLoneRead && candidates === null) return yield* scan.all();
     // Other requests go by the index's documents. Their work is then the same on every replica,

@@ -6,7 +6,10 @@ import { drawSearchCall } from '../../../../../sim/workloads/draws/random-search
 import { Streams } from '../../../../../sim/world/streams.ts';
 import { checkWholeStore } from '../../../apply/check.ts';
 import { GROUP, Replica, SETTINGS, textOf } from '../../../apply/testing/fixture.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { encodeCommandList } from '../../../commands/payload.ts';
+import { setSettings } from '../../../engine/settings.ts';
+import { logicalBytes } from '../../../engine/totals.ts';
 import { OPERATION } from '../../../types.ts';
 
 const PLAIN = { flags: 0, key: '', database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
@@ -24,9 +27,15 @@ function startStores() {
     const expected = reference.apply({ ...PLAIN, operation, value: textOf(value) });
     reference.endEntry();
     expect(replica.one({ operation, value }, stamp), JSON.stringify(commands)).toEqual(expected);
+    expect(logicalBytes(replica.state)).toBe(reference.keys.logicalBytes);
     return expected.value!.slice(REPLIES_AT);
   };
-  return { replica, run };
+  const raise = (): void => {
+    reference.settings = { ...settings, featureLevel: SINCE.packedIndexes };
+    reference.keys.setLevel(SINCE.packedIndexes);
+    setSettings(replica.state, reference.settings);
+  };
+  return { replica, run, raise };
 }
 
 test('random searches and aggregations give what a scan of the keys gives', () => {
@@ -37,6 +46,16 @@ test('random searches and aggregations give what a scan of the keys gives', () =
   checkWholeStore(replica.state);
   const wanted = [/doc:h/, /doc:j/, /distance\r/, /rows\r\n\$1\r\n[2-9]/, /total\r\n\$2\r\n-/];
   for (const pattern of wanted) expect(pattern.test(replies), `${pattern}`).toBe(true);
+});
+
+test('indexes count what the reference counts before the raise, during their rebuild and after it', () => {
+  const stream = new Streams('2').stream('searches');
+  const { replica, run, raise } = startStores();
+  for (let n = 0; n < 700; n++) {
+    if (n === 150) raise();
+    run(drawSearchCall(stream), stream.pick([0, 1, 10]));
+  }
+  checkWholeStore(replica.state);
 });
 
 test.each([

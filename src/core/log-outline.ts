@@ -3,7 +3,7 @@
  * An entry takes 16 bytes and no object. Rows count from 0. They lie in pages, so that no turn copies
  * the millions of them that a long catch-up keeps.
  */
-import type { Term } from '../base/units.ts';
+import { type Term, ZERO_DOUBLE } from '../base/units.ts';
 
 const COLUMNS = 2;
 const PAGE_ROWS = 256;
@@ -14,7 +14,7 @@ export class LogOutline {
   readonly #pages: Float64Array[] = [];
   /** The rows that were dropped from the first page. */
   #dropped = 0;
-  #bytesBeforeFirst = 0;
+  #bytesBeforeFirst = ZERO_DOUBLE;
   /** The first row of each term, in order. */
   #terms: { readonly row: number; readonly term: Term }[] = [];
 

@@ -1,5 +1,6 @@
 /** What the commands of a running transaction work with. One per store, reused. */
 
+import { ZERO_DOUBLE } from '../../../base/units.ts';
 import type { Budget } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { FindCommand } from '../../commands/lookup.ts';
@@ -54,7 +55,7 @@ export function newTxContext(budget: Budget, findCommand: FindCommand): TxContex
     listing: null,
     now: 0,
     logTime: 0,
-    sentAt: 0,
+    sentAt: ZERO_DOUBLE,
   };
 }
 

@@ -5,9 +5,9 @@
  */
 
 import type { Failure } from '../base/errors.ts';
-import { expectChanges } from '../base/fields.ts';
 import { type Millis, NEVER, ZERO_TICKET } from '../base/units.ts';
 import { Budget } from '../core/budget/budget.ts';
+import { expectChanges } from '../core/changing-fields.ts';
 import { clearStoreOut, newStoreOut } from '../core/engine/state.ts';
 import { FormationOut } from '../core/formation/state.ts';
 import { newIdentityOut } from '../core/identity/state.ts';

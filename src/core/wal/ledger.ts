@@ -17,9 +17,9 @@
  */
 
 import { compareBytes } from '../../base/bytes.ts';
-import { expectChanges } from '../../base/fields.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
+import { expectChanges } from '../changing-fields.ts';
 import { ENTRY_HEADER_BYTES, entryIndex, entryTerm } from '../entry.ts';
 import type { HardState, WalRecord } from '../types.ts';
 import { type EntryRecord, hasHeaderOf, LiveEntries } from './live-entries.ts';

@@ -1,8 +1,8 @@
 /** Creates a group: its Raft machine from the recovered log, and its store, empty or loaded. */
 
-import { expectChanges } from '../../base/fields.ts';
 import { type GroupId, type LogIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import { initStore, type StoreConfig } from '../../core/apply/init.ts';
+import { expectChanges } from '../../core/changing-fields.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { RaftOut } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { expectChanges } from './fields.ts';
+import { expectChanges } from './changing-fields.ts';
 
 test('expectChanges leaves every field as it was', () => {
   const list = [1];

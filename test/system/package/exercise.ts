@@ -46,6 +46,7 @@ export async function exerciseCluster(fixture: Fixture, installation: Installati
     // This load runs in worker threads, which load their own modules.
     await kv(installation, '--bench', one, '--threads', '2', '--ops', '200', '--load', 'node');
     await exerciseScripts(cluster);
+    await exerciseStemmers(cluster);
   } finally {
     ends = await cluster.stop();
     for (const id of cluster.ids) process.stderr.write(complaintsIn(cluster.output(id)));
@@ -98,6 +99,23 @@ async function exerciseScripts(cluster: Cluster): Promise<void> {
     } finally {
       connection.close();
     }
+  }
+}
+
+/** A query's German word is stemmed, so the node must find Snowball's module. */
+async function exerciseStemmers(cluster: Cluster): Promise<void> {
+  const connection = connect(cluster.address(cluster.ids[0]!));
+  const call = async (line: string) => await connection.call(...line.split(' '));
+  try {
+    await call('FT.CREATE stems PREFIX 1 stems: LANGUAGE german SCHEMA t TEXT');
+    await call('HSET stems:1 t Kindern');
+    assert.deepEqual(
+      (await call('FT.SEARCH stems Kindes NOCONTENT')).items.map(textOf).at(-1),
+      'stems:1',
+    );
+    await call('FT.DROPINDEX stems DD');
+  } finally {
+    connection.close();
   }
 }
 

@@ -92,6 +92,11 @@ test('any query gives keys or an error', () => {
   fc.assert(fc.property(textOf([...PARTS, ...syntax]), answers), { seed: 1, numRuns: 1000 });
 });
 
+test('a slop counts the characters between two terms', () => {
+  expect(found(PEOPLE, '天气 很好', 'SLOP 0 INORDER')).toBe('d');
+  expect([0, 1].map((slop) => found(PEOPLE, `(北京 天气)=>{$slop: ${slop}}`))).toEqual(['', 'd']);
+});
+
 test('a wildcard inside text without blanks is refused, because it would find nothing', () => {
   expect(found(PEOPLE, "w'北?的'")).toContain('Search for its parts');
 });

@@ -42,7 +42,9 @@ const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
 /** It may refuse. */
 export function parseQuery(text: string, options: QueryOptions, index: Splitting): Query {
-  return new Parser(new Scanner(text, options.parameters, options.level), options, index).query();
+  const scanner = new Scanner(text, options.parameters, options.level);
+  scanner.hasSlop = options.slop !== null || /\$slop/i.test(text);
+  return new Parser(scanner, options, index).query();
 }
 
 /** What decides how an index splits its text. */

@@ -33,6 +33,8 @@ export class Scanner {
   /** The group's feature level. */
   readonly level: number;
   at = 0;
+  /** Whether the query may measure the distances between its terms. */
+  hasSlop = false;
   readonly #parameters: Parameters;
   /** Where each long run of blanks ends. Every level of a nested query may look past the same run. */
   readonly #blankEnds = new Map<number, number>();

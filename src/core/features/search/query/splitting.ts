@@ -19,7 +19,7 @@ interface Piece {
   readonly isPaired: boolean;
   /** The bytes between it and the word before, or the start of the term. */
   readonly gap: string;
-  /** The pair before it contains it. It is needed only if another word must follow it. */
+  /** The pair before it contains it. It is needed only if another word must follow it, or for a slop. */
   readonly isCovered: boolean;
   readonly isAtEnd: boolean;
 }
@@ -41,7 +41,7 @@ function piecesOf(scanner: Scanner, text: string, isPlain: boolean): Piece[] {
     const { pair, isPaired, from, to } = words;
     const gap = isCovered ? '' : text.slice(end, from);
     const piece = { text: pair ?? words.word, isPaired, gap, isAtEnd: to === text.length };
-    pieces.push({ ...piece, isCovered: isCovered && pair === null });
+    pieces.push({ ...piece, isCovered: isCovered && pair === null && !scanner.hasSlop });
     isCovered = pair !== null;
   }
   return pieces;

@@ -578,6 +578,7 @@ export type ErrorCode =
   | 'OVERLOADED'
   | 'SEQUENCE_BEYOND_WINDOW'
   | 'DISK_FULL'
+  | 'MEMORY_FULL'
   | 'SESSION_EXPIRED'
   | 'NOT_AN_INTEGER'
   | 'NOT_A_FLOAT'

@@ -126,11 +126,9 @@ spec:
             - name: APEX_PEERS
               # Clients learn these names, so they work in every namespace and are in the certificate.
               value: apex-kv-1.apex-kv-peers.$(NAMESPACE).svc:7001:1,apex-kv-2.apex-kv-peers.$(NAMESPACE).svc:7001:2,apex-kv-3.apex-kv-peers.$(NAMESPACE).svc:7001:3
-            # Several groups (docs/concepts/groups.md). Set this before the first start. The quota
-            # is that of each group, and three pods hold all of them.
+            # Several groups (docs/concepts/groups.md). Set this before the first start.
             # - { name: APEX_GROUPS, value: "12" }
             # - { name: APEX_SPREAD_PREFIXES, value: "cache:,session:" }
-            # - { name: APEX_QUOTA, value: 80MiB }
             # Only with workers in three zones or more. The pod needs its worker's label, which the
             # admission plugin PodTopologyLabels copies.
             # - name: APEX_ZONE
@@ -153,11 +151,10 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            # The request is the memory rule of docs/operate/sizing.md, for the default quota of 1 GiB.
-            # The limit adds room for the largest request of a client.
+            # A node may use all of its limit (docs/operate/sizing.md#memory), so the request is the same.
             # A CPU limit would delay heartbeats.
-            requests: { cpu: "1", memory: 1792Mi }
-            limits: { memory: 3328Mi }
+            requests: { cpu: "1", memory: 3Gi }
+            limits: { memory: 3Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -295,8 +295,7 @@ tests:
               summary: >-
                 kv1:9001 uses more than 85 % of its memory.
               remedy: >-
-                Give every node more memory, or delete keys and lower the quota. Replicas hold the
-                same data and would be killed together.
+                Give every node more memory, or delete keys. Writes that add data will soon fail.
 
   - interval: 1m
     input_series:

@@ -240,8 +240,7 @@ groups:
           summary: >-
             {{ $labels.instance }} uses more than 85 % of its memory.
           remedy: >-
-            Give every node more memory, or delete keys and lower the quota. Replicas hold the same
-            data and would be killed together.
+            Give every node more memory, or delete keys. Writes that add data will soon fail.
 
       - alert: ApexDiskSlow
         expr: histogram_quantile(0.99, rate(apex_wal_fsync_duration_seconds_bucket[5m])) > 0.1

@@ -1,13 +1,14 @@
 /** `kv serve` and its environment: signals, pipes, the working directory, containers. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { isDefaultQuota } from '../core/default-quota.ts';
 import { MAIN } from '../runtime/testing/main-file.ts';
 import { freePort, HOST } from '../runtime/testing/ports.ts';
 import { serveFlagsOf } from './testing/serve-flags.ts';
@@ -129,15 +130,20 @@ test('a lone node warns when it starts an empty store, and only then', async () 
   }
 });
 
-test('a quota too large for the memory limit is a warning until it is lowered', async () => {
-  // A real cgroup would need privileges.
-  const node = start([], ['--import', 'data:text/javascript,process.constrainedMemory=()=>2**30']);
-  expect(await ready()).toMatch(/limited to 1024MiB, but a quota of 1024MiB.*set quota 409MiB/);
-  const args = [MAIN, 'config', 'set', 'quota', '409MiB', '--http', http()];
-  await promisify(execFile)(process.execPath, args);
-  expect(await ready()).not.toContain('memory is limited');
+test.each([
+  ['its container', [], ['--import', 'data:text/javascript,process.constrainedMemory=()=>2**30']],
+  ['its flag', ['--memory-limit', '1GiB'], []],
+])('a node takes its memory limit from %s, and its quota from its disk', async (_, flags, own) => {
+  const node = start(flags, own);
+  await ready();
+  const args = [MAIN, 'config', 'get', '-o', 'json', '--http', http()];
+  const settings = JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
   await node.stop();
-  expect(node.logged('node.memory-limit')).toMatchObject([{ level: 'warn' }, { level: 'info' }]);
+  expect(settings.requestMemoryBytes).toBe(2 ** 27);
+  const { bavail, bsize } = statfsSync(cwd);
+  // The disk is in use, and the quota is rounded down by up to a third.
+  expect(settings.quota).toBeGreaterThanOrEqual(Math.max(2 ** 30, (bavail * bsize) / 8));
+  expect(isDefaultQuota(settings.quota, 1)).toBe(true);
 });
 
 test('the variables of Kubernetes Services are ignored, but a mistyped port is not', () => {

@@ -212,6 +212,8 @@ const FIRST_LEVELS = {
   largeQuotas: 8,
   /** The setting `cache-size`. A cache without it or `maxmemory` stays within the leader's memory. */
   cacheSize: 8,
+  /** The setting `request-memory`. While memory is full, commands such as INCR and HSET still run if they add nothing. A new cluster takes its quota from its disks. */
+  memoryLimits: 8,
 };
 
 /** The first feature level that has each capability. */

@@ -29,6 +29,8 @@ export const COMMAND_FLAG = {
   AFTER_POP: 8,
   /** Only on READ_COMMANDS: the result may be POSTPONED, and the key is a label (ADR 0121). */
   MAY_POSTPONE: 16,
+  /** From feature level 8 on, only on COMMANDS: NO_GROWTH is set because memory is full, and not the disk. */
+  FOR_MEMORY: 16,
   /** With MAY_POSTPONE: an earlier attempt was postponed. Without a value, this one can only continue. */
   REPEATED: 32,
   /** From feature level 8 on, only on COMMANDS with AUTHOR: the key has a ticket after the author. */

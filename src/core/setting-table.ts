@@ -117,7 +117,7 @@ const LEVEL = { ...integer(0, 0xffff), help: 'the number of a feature level' };
 export const SETTING_ROWS = {
   quota: { name: 'quota', kind: size(1), usual: null,
     level: 0, store: 'header', restore: 'early', standby: 'own', page: 'operate/sizing.md#plan',
-    summary: 'The most data that each group stores, up to 1TiB, or 16GiB below feature level 8. By default the groups share 1GiB' },
+    summary: 'The most data that each group stores, up to 1TiB, or 16GiB below feature level 8. By default the groups share up to a quarter of the smallest disk, and at least 1GiB' },
   durability: { name: 'durability', kind: choice('unsafe', 'durable', 'strict'), usual: 'durable',
     level: 0, store: 'header', restore: 'early', standby: 'checked', page: 'operate/sizing.md#plan',
     summary: 'How writes are synced before they are acknowledged: not at all, in batches, or one by one' },
@@ -139,6 +139,9 @@ export const SETTING_ROWS = {
   scriptBudget: { name: 'script-budget', kind: steps(10_000, 1_000_000_000), usual: 20_000_000,
     level: SINCE.scripts, store: 'header', restore: 'early', standby: 'copied', page: 'develop/scripts.md#the-budget',
     summary: 'The most work that a script does between two commands' },
+  requestMemoryBytes: { name: 'request-memory', kind: size(64 * MIB, 1024 * MIB), usual: 1024 * MIB,
+    level: SINCE.memoryLimits, store: 'named', field: 293, restore: null, standby: 'own', page: 'operate/sizing.md#memory',
+    summary: "The most memory that one request may take. The cluster lowers it to an eighth of its smallest node's memory limit" },
   readLeases: { name: 'read-leases', kind: toggle('off'), usual: 'off',
     level: SINCE.fastReads, store: 'header', restore: null, standby: 'own', page: 'concepts/reads.md#read-leases',
     summary: 'Lets leaders read without a round trip, which relies on the clocks' },

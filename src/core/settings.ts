@@ -146,6 +146,9 @@ export const MEMORY_QUOTA_BYTES_MAX = 16 * 2 ** 30;
 export const quotaMaxAt = (level: number): number =>
   level >= SINCE.largeQuotas ? QUOTA_BYTES_MAX : MEMORY_QUOTA_BYTES_MAX;
 
+/** The bounds of `request-memory`. The highest holds every request that the other limits allow. */
+export const REQUEST_MEMORY = SETTING_ROWS.requestMemoryBytes.kind;
+
 interface Bounds {
   readonly low: number;
   readonly high: number;

@@ -201,6 +201,8 @@ export const STATUS = {
   RESTORING: 43,
   /** The group follows another server, and the write is not one of its importer. */
   READ_ONLY: 44,
+  /** A request with the flags NO_GROWTH and FOR_MEMORY would have added data. */
+  MEMORY_FULL: 45,
   /** A write of etcd's API was refused. The value tells why. */
   ETCD_ERROR: 48,
 } as const;

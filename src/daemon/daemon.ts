@@ -15,6 +15,7 @@
 
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { getHeapStatistics } from 'node:v8';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import { NOBODY, type NodeId } from '../base/units.ts';
@@ -49,7 +50,6 @@ import type { ReaderPort } from '../ports/reader.ts';
 import { AccessHost } from '../runtime/access/host.ts';
 import { EntryNote } from '../runtime/apply/entry-note.ts';
 import { applyFailure } from '../runtime/apply/report.ts';
-import { fillingGroups, settingsOf } from '../runtime/catalog.ts';
 import { type Clock, SYSTEM_CLOCK } from '../runtime/clock.ts';
 import type { DaemonDisk } from '../runtime/disk/contract.ts';
 import { disableCopyOnWrite } from '../runtime/disk/copy-on-write.ts';
@@ -67,11 +67,10 @@ import { loadSecret } from '../runtime/members/secret-files.ts';
 import { SecretHost } from '../runtime/members/secret-host.ts';
 import { BufferScavenger, openBufferHeap } from '../runtime/memory/buffers.ts';
 import { type Collector, openCollector } from '../runtime/memory/collector.ts';
-import { warnOfSmallHeap } from '../runtime/memory/heap.ts';
-import { MemoryCheck, memoryLimitBytes } from '../runtime/memory/limit.ts';
+import { memoryLimitBytes, spareMemoryBytes } from '../runtime/memory/limit.ts';
 import { openMemory } from '../runtime/memory/open.ts';
 import { releaseFreedMemory } from '../runtime/memory/release.ts';
-import { capacityBytes } from '../runtime/memory/rule.ts';
+import { MEMORY_LIMIT_BYTES_MIN, withinMemory } from '../runtime/memory/rule.ts';
 import type { Choice } from '../runtime/native/choice.ts';
 import type { NativeListeners } from '../runtime/native/listeners.ts';
 import { NativeNet } from '../runtime/native/net.ts';
@@ -149,6 +148,8 @@ const HANG_UP_MS = 1000;
 const PEERS_OPEN =
   'anyone who reaches a node can speak as a peer, which needs no login: raise the feature level, or use --tls require on all nodes';
 
+const SMALL_MEMORY = `the node has less than ${MEMORY_LIMIT_BYTES_MIN / 2 ** 20}MiB of memory, so the kernel may kill it under load`;
+
 const stopwatch = (): number => Math.floor(performance.now() * 1000);
 
 export class Daemon {
@@ -178,7 +179,6 @@ export class Daemon {
   readonly #refusals: RefusalWatch;
   readonly #revocations: RevocationHost | null;
   readonly #secretHost: SecretHost;
-  readonly #memory: MemoryCheck;
   readonly #buffers: BufferScavenger | null;
   readonly #operator: OperatorSide;
   readonly #supervisor: Supervisor;
@@ -193,10 +193,11 @@ export class Daemon {
     this.tls = options.tls ?? null;
     const { listeners, directory, log } = options;
     this.#outage = new SavedOutage(directory, log, options.config);
+    const limitBytes = options.config.memoryLimitBytes || memoryLimitBytes();
+    if (limitBytes < MEMORY_LIMIT_BYTES_MIN) log.warnOfNode(SMALL_MEMORY);
     const config = {
-      ...options.config,
+      ...withinMemory(options.config, limitBytes, getHeapStatistics().heap_size_limit),
       saysLoadingAtStart: this.#outage.saysLoadingAtStart,
-      capacityBytes: options.config.capacityBytes || capacityBytes(memoryLimitBytes()),
       savedRoster: loadRoster(directory, log),
       arePeersCertified: this.tls?.isRequiredOfPeers ?? false,
     };
@@ -259,8 +260,6 @@ export class Daemon {
       linksDown: () => this.#linksDown(),
       elected: (election) => this.#operator.elected(election),
     });
-    warnOfSmallHeap(log);
-    this.#memory = new MemoryCheck(log, memoryLimitBytes());
     this.#buffers =
       options.ownsProcess === true ? new BufferScavenger(openBufferHeap(options.disk.addon)) : null;
     this.#loop.drive({
@@ -333,6 +332,7 @@ export class Daemon {
       blockingDisk: this.#options.syncsInTurn === true ? this.#disk : null,
       net: this.#local.around(this.net),
       memory,
+      spareMemory: () => spareMemoryBytes(config.memoryLimitBytes),
       reader: memory.keyLookup && this.#openReader(),
       entropy: new SystemEntropy(),
       processFacts: openProcessFacts(this.#options.listeners.ports.port, this.#disk),
@@ -364,7 +364,7 @@ export class Daemon {
         const { user, system } = process.threadCpuUsage();
         return (user + system) / 1000;
       },
-      spareBytes: () => memoryLimitBytes() - collector.residentBytes(),
+      spareBytes: () => spareMemoryBytes(node.config.memoryLimitBytes),
       isReady: () => isReady(checksOf(node, this.#surroundings())),
       // HTTP and direct reads take no turn, and a paused job has turns without any event.
       activity: () => this.#loop.turns + performance.nodeTiming.uvMetricsInfo.events,
@@ -415,7 +415,6 @@ export class Daemon {
         ...this.#exposure(),
         ...this.#options.warnings,
         ...this.#watch.warnings,
-        ...this.#memory.warnings,
         ...(this.tls?.certificates.warnings ?? []),
         ...new Set([...this.#refusals.warnings, ...restoreWarnings(node)]),
         ...fillWarnings(node),
@@ -491,7 +490,6 @@ export class Daemon {
     this.#revocations?.look(now);
     this.#secretHost.look();
     const { failure, state } = this.node;
-    this.#memory.check(settingsOf(state), fillingGroups(state));
     if (failure !== null) this.#fail(failure);
     else if (state.phase === 'stopped') {
       this.#end(

@@ -13,6 +13,7 @@ import { oldLevelOf } from '../backup/directory.ts';
 import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { nodeId } from '../base/units.ts';
 import { SERVICE, VERSION } from '../cli/version.ts';
+import { defaultQuotaBytes } from '../core/default-quota.ts';
 import { INITIAL_NAMED } from '../core/named-settings.ts';
 import { DATA_GROUPS_MAX } from '../core/placement/record.ts';
 import { isFormed } from '../core/raft/configurations.ts';
@@ -25,7 +26,6 @@ import { settingsOf } from '../runtime/catalog.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { openDataDirectory } from '../runtime/disk/data-directory.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
-import { defaultQuotaBytes } from '../runtime/memory/limit.ts';
 import { type Listeners, openListeners } from '../runtime/net/listeners.ts';
 
 export interface NodeOptions {

@@ -10,6 +10,7 @@ import {
 } from '../core/protocol/peer-frame.ts';
 import type { RaftTuning } from '../core/raft/state.ts';
 import type { Role } from '../core/roster/record.ts';
+import { REQUEST_MEMORY } from '../core/settings.ts';
 import { SNAPSHOT_SIZES, type SnapshotSizes } from '../core/snapshots/state.ts';
 import type { Settings } from '../core/types.ts';
 import { WAL_SIZES, type WalSizes } from '../core/wal/state.ts';
@@ -59,7 +60,15 @@ export interface NodeConfig extends RaftTuning {
   readonly healAfterMs: number;
   /** Whether a new cluster starts with healing paused. Its first leader decides that. */
   readonly isHealingPaused: boolean;
-  /** The data that this node's memory holds by the memory rule. 0: no limit is known. */
+  /** Whether a new cluster gets a larger quota than that of `settings` if its members' disks hold it. */
+  readonly takesQuotaFromDisks: boolean;
+  /** The memory limit of the process, for reports. 0: no limit is known. */
+  readonly memoryLimitBytes: number;
+  /** With this much memory in its stores, the node is full (storage/memory-room.ts). */
+  readonly fullMemoryBytes: number;
+  /** The memory that this node has for one running request. */
+  readonly requestMemoryBytes: number;
+  /** The data that this node's memory holds, for placement. 0: no limit is known. */
   readonly capacityBytes: number;
   /** Leaders are balanced, at most one transfer in this time. 0: never. */
   readonly balanceMs: number;
@@ -182,6 +191,10 @@ export const NODE_DEFAULTS = {
   replicas: DEFAULT_POLICY.replicas,
   healAfterMs: DEFAULT_POLICY.healAfterMs,
   isHealingPaused: DEFAULT_POLICY.isPaused,
+  takesQuotaFromDisks: false,
+  memoryLimitBytes: 0,
+  fullMemoryBytes: Number.MAX_SAFE_INTEGER,
+  requestMemoryBytes: REQUEST_MEMORY.high,
   capacityBytes: 0,
   balanceMs: 500,
   firstUsers: '',

@@ -86,6 +86,8 @@ export interface NodePorts {
   readonly reader?: ReaderPort | null;
   /** Without it, the node does not serve etcd's call Snapshot. */
   readonly etcdFiles?: EtcdFilesPort;
+  /** The bytes that the process can still take. Without it, only the node's own limit counts. */
+  readonly spareMemory?: () => number;
   /** Without it, INFO leaves these facts out. */
   readonly processFacts?: () => ProcessFacts | null;
 }

@@ -18,7 +18,7 @@ import { type ClusterId, type GroupId, NOBODY, type NodeId, type StoreId } from 
 import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import { entryTerm } from '../core/entry.ts';
-import { decodeStatus } from '../core/formation/codec.ts';
+import { DISK_TYPE, decodeStatus } from '../core/formation/codec.ts';
 import { allMembers } from '../core/members.ts';
 import {
   CHANNEL,
@@ -36,6 +36,7 @@ import {
 import { MESSAGE_TYPE, readMessage } from '../core/raft/codec.ts';
 import type { Append, Message } from '../core/raft/message.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
+import { decodeIndex } from '../core/repair/codec.ts';
 import { GROUPS_MAX } from '../core/settings.ts';
 import type { Member } from '../core/types.ts';
 import { queueFreeBytes } from '../core/wal/state.ts';
@@ -292,8 +293,11 @@ function receiveFormation(node: NodeState, view: PeerFrameView, from: Member): v
 }
 
 function receiveStatus(node: NodeState, view: PeerFrameView, from: Member): void {
-  const status = decodeStatus(view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes));
-  if (status === null) node.counters.badFrames++;
+  const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
+  const freeBytes = view.type === DISK_TYPE ? decodeIndex(body) : null;
+  const status = decodeStatus(body);
+  if (freeBytes !== null) node.space.offeredBytes.set(from.id, freeBytes);
+  else if (status === null) node.counters.badFrames++;
   else stepFormation(node, { kind: 'status', from, status });
 }
 

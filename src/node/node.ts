@@ -67,6 +67,7 @@ import type { NodeState } from './state.ts';
 import { DiskSpace } from './storage/disk-space.ts';
 import { startIdentity } from './storage/identity.ts';
 import { LogCredit } from './storage/log-credit.ts';
+import { MemoryRoom } from './storage/memory-room.ts';
 import { turn } from './turn.ts';
 import { Waiters } from './waiters/state.ts';
 import { watchingServer } from './watch/server.ts';
@@ -223,7 +224,7 @@ export class Node implements NodeDriver {
       throttle: new Throttle(),
       leaderContactAt: null,
       diskProgress: new DiskProgress(),
-      space: new DiskSpace(),
+      space: new DiskSpace(new MemoryRoom(config)),
       counters: new Counters(),
       isHousekeeping: true,
       housekeepingAt: 0,

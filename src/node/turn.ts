@@ -33,6 +33,7 @@ import { updateMembership } from './membership/update.ts';
 import { noteLeaderContact } from './metrics/leader-contact.ts';
 import { updatePlacement } from './placement/step.ts';
 import { proposeBatches } from './proposals/propose.ts';
+import { limitRequestMemory } from './proposals/request-memory.ts';
 import { forgetWriters, throttleWriters } from './proposals/throttle.ts';
 import { servePubSub } from './pubsub/step.ts';
 import { serveRedelivery } from './redelivery/step.ts';
@@ -48,6 +49,7 @@ import { reportProgress } from './script-effects/leader.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
+import { watchMemory } from './storage/memory-room.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
@@ -71,6 +73,10 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
     if (node.phase !== 'serving') continueBoot(node);
     continueBootstrap(node); // bootstrap or join a cluster once its id is durable
     tickMachines(node); // run the timers that are due
+    if (now >= node.space.pollAt) {
+      watchMemory(node); // measure the stores, and tell the members if memory is short
+      limitRequestMemory(node); // allow no request that is too large for a member
+    }
     watchDiskSpace(node); // poll free disk space
     if (node.space.level !== 'ample') transferIfDiskShort(node);
   }

@@ -91,9 +91,10 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
     return false;
   const afterPop = settings.featureLevel >= SINCE.marginAfterPop ? COMMAND_FLAG.AFTER_POP : 0;
   const records = settings.featureLevel >= SINCE.popsNeedRoom ? COMMAND_FLAG.RECORDS_JOB : 0;
+  const memory = settings.featureLevel >= SINCE.memoryLimits ? COMMAND_FLAG.FOR_MEMORY : 0;
   const rest =
     operation === OPERATION.COMMANDS
-      ? flags & ~(COMMAND_FLAG.NO_GROWTH | afterPop | records)
+      ? flags & ~(COMMAND_FLAG.NO_GROWTH | afterPop | records | memory)
       : flags;
   return rest === 0 || (rest === COMMAND_FLAG.SESSION && rule.mayHaveSession);
 }

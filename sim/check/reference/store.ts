@@ -309,7 +309,9 @@ export class ReferenceStore {
     if ((command.flags & COMMAND_FLAG.RECORDS_JOB) !== 0)
       draft.request.recordBytesMax = 2 * command.value.length + 16 * 1024;
     const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
-    const result = this.#withinLimits(draft, () => run(draft), mayGrow);
+    const refusal =
+      (command.flags & COMMAND_FLAG.FOR_MEMORY) === 0 ? STATUS.DISK_FULL : STATUS.MEMORY_FULL;
+    const result = this.#withinLimits(draft, () => run(draft), mayGrow ? null : refusal);
     for (const { database, old } of draft.ended) this.#release(database, old);
     if (!draft.isChanged) return result;
     draft.noteCreations();
@@ -320,7 +322,7 @@ export class ReferenceStore {
   }
 
   /** Undoes the changes if they, their result or a script exceed a limit. */
-  #withinLimits(draft: Draft, run: () => Answer, mayGrow = true): Answer {
+  #withinLimits(draft: Draft, run: () => Answer, growthRefusal: number | null = null): Answer {
     this.search.recount();
     const before = this.#keyBytes();
     const catalogBefore = this.keys.bytesIn(CATALOG);
@@ -333,7 +335,7 @@ export class ReferenceStore {
       const added = this.#keyBytes() + libraryBytes - before;
       if (!draft.isChanged || added <= 0 || draft.request.hasReturned) return result;
       const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
-      if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
+      if (growthRefusal !== null && added > diskMargin) throw new Stopped(growthRefusal);
       if (added <= draft.request.recordBytesMax) return result;
       const copyRoom = draft.request.copiesCluster ? this.#copyRoom() : null;
       if (copyRoom !== null) {

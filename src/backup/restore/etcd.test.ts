@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import { defaultQuotaBytes } from '../../core/default-quota.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { ALL, ask, list, put } from '../testing/etcd-keys.ts';
 import { planAt, planLatest } from '../timeline.ts';

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { ANONYMOUS } from '../../client/access.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
+import { defaultQuotaBytes } from '../../core/default-quota.ts';
 import { groupCountFor } from '../../core/router/ring.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { Target } from './target.ts';

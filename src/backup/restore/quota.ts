@@ -5,13 +5,13 @@
 
 import { HOLDINGS } from '../../core/apply/features.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { isDefaultQuota } from '../../core/default-quota.ts';
 import { standbyRoomBytes } from '../../core/engine/quota/margins.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { isSameRing } from '../../core/features/talk.ts';
 import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
 import { quotaMaxAt } from '../../core/settings.ts';
 import { CATALOG, SCRIPTS } from '../../core/types.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { itemsOf } from '../contents.ts';
 import { replicaAt } from '../replica.ts';
@@ -63,7 +63,7 @@ const totalOf = ({ settings }: StoreState): number =>
  */
 export function isQuotaFree(first: StoreState, status: GroupStatus): boolean {
   const groups = dataGroupCount(status.groups);
-  if (status.quota === defaultQuotaBytes(groups)) return true;
+  if (isDefaultQuota(status.quota, groups)) return true;
   const share = Math.ceil(totalOf(first) / groups);
   return status.restore.startsWith('filling ') && status.quota === share;
 }

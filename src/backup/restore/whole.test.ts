@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
+import { defaultQuotaBytes } from '../../core/default-quota.ts';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { groupCountFor } from '../../core/router/ring.ts';
 import { restoreWarnings } from '../../operator/standby/own-view.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { good, until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { accountOf } from '../../transfer/account.ts';

@@ -96,8 +96,8 @@ export const REQUESTS = {
   ),
   TRANSACTION_TOO_LARGE: notApplied(
     EXIT.ERROR,
-    'The request exceeds 16 MiB, its result 15 MiB, the data that it writes or lists 128 MiB, or the limit on its work for search indexes.',
-    'Split it into several requests.',
+    'The request exceeds 16 MiB, its result 15 MiB, the data that it writes or lists 128 MiB, the memory that `request-memory` allows, or the limit on its work for search indexes.',
+    'Split it into several requests. If the nodes have got more memory, raise `request-memory`.',
   ),
   SCRIPT_WORK_LIMIT: notApplied(
     EXIT.ERROR,
@@ -143,6 +143,11 @@ export const REQUESTS = {
     EXIT.OVERLOADED,
     'Too few nodes have enough free disk space to form a quorum. If only the leader is low, this lasts a few seconds, until it transfers leadership.',
     'Free or add disk space on the nodes that `kv status` names; deletes still work.',
+  ),
+  MEMORY_FULL: notApplied(
+    EXIT.OVERLOADED,
+    'The keys and other data that cannot move to disk fill the memory of a node, and no key may be evicted.',
+    'Delete keys, allow eviction, or give more memory to the nodes that `kv status` names. Reads, deletes and pops still work.',
   ),
   BAD_SETTING: notApplied(
     EXIT.USAGE,

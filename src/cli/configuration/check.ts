@@ -10,7 +10,6 @@ import { addressText } from '../../client/address.ts';
 import { writeAddress } from '../../core/roster/record.ts';
 import { defaultOf, findSetting, settingText } from '../../core/setting-table.ts';
 import { DaemonLog } from '../../runtime/log/log.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import {
   column,
   exitOnClosedStdout,
@@ -81,7 +80,7 @@ function valueText(option: Option, value: unknown, flags: ServeFlags): string | 
   const name = option.name();
   const setting = findSetting(name);
   if (setting !== null) {
-    const usual = name === 'quota' ? defaultQuotaBytes(flags.settings.groups) : defaultOf(setting);
+    const usual = defaultOf(setting);
     return (value ?? usual) === null ? null : settingText(setting, value ?? usual);
   }
   if (name === 'peers') return flags.peers.map((it) => `${writeAddress(it)}:${it.id}`).join();

@@ -238,7 +238,7 @@ function translateQuota(to: Translation): void {
   if (bytes === 0) {
     to.cover(quota);
     to.remarks.push(
-      "The default quota is 1GiB at most, and etcd's is 2GiB: set quota if you need more.",
+      "The default quota is 1GiB or more, by the disks, and etcd's is 2GiB: set quota if you need a certain size.",
     );
   } else if (bytes === null || checkQuota(bytes) !== null) {
     to.warn(quota, "etcd's keys lie in one group. Set quota to a size of up to 1TiB.");

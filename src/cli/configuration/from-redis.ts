@@ -181,7 +181,7 @@ function translateMemory(to: Translation): void {
     return;
   }
   to.remarks.push(
-    'Unlike Redis, a cluster always has a limit: set quota if you store more than 1GiB.',
+    'Unlike Redis, a cluster always has a limit: without quota, it is up to a quarter of the disk.',
   );
   const policy = to.find('maxmemory-policy');
   if (to.has('maxmemory-policy') && !says(policy, 'noeviction'))

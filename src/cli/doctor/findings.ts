@@ -39,7 +39,7 @@ export const FINDINGS = {
   ADDRESS_SPACE_LIMITED: ['limits', 'warning', 'Remove LimitAS or `ulimit -v`. Limit the memory with a cgroup instead.'],
   FILE_SIZE_LIMITED: ['limits', 'error', 'Remove LimitFSIZE or `ulimit -f`.'],
   FEW_CORES: ['limits', 'warning', 'Give the node two cores or more, and no CPU limit.'],
-  MEMORY_SMALL: ['memory', 'warning', 'Add memory, or lower the quota with `kv config set quota`.'],
+  MEMORY_SMALL: ['memory', 'warning', 'Give the node more memory.'],
   CANNOT_LISTEN: ['ports', 'error', 'Stop the program that has the port, or correct --port and --listen.'],
   LISTENS_ON_LOOPBACK: ['ports', 'error', 'Set --listen to an address that the members reach, or to 0.0.0.0.'],
   PORT_CLOSED: ['ports', 'error', "Check the name, the firewalls of both machines, and the other node's --listen."],

@@ -4,15 +4,15 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isLoopback } from '../../client/address.ts';
+import { defaultQuotaBytes } from '../../core/default-quota.ts';
 import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { machineFacts, RecentSyncs } from '../../operator/doctor/machine.ts';
 import { tlsFacts } from '../../operator/doctor/probes.ts';
 import { DaemonLog } from '../../runtime/log/log.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { closeListeners, openListeners } from '../../runtime/net/listeners.ts';
 import type { NodeTls } from '../../runtime/tls/node-tls.ts';
 import type { ServeFlags } from '../serve/flags.ts';
-import { listenerPortsOf } from '../serve/node-config.ts';
+import { listenerPortsOf, memoryLimitOf } from '../serve/node-config.ts';
 import { openTls } from '../serve/tls.ts';
 import { Diagnosis } from './findings.ts';
 import { judgeMachine, judgeTls } from './rules.ts';
@@ -40,7 +40,7 @@ export async function judgeThisMachine(
   const cluster = await visitMembers(to, { ...visit, node, tls });
   const quotaBytes =
     cluster?.quota ?? flags.settings.quota ?? defaultQuotaBytes(flags.settings.groups);
-  const machine = await machineFacts(directory, syncs);
+  const machine = await machineFacts(directory, syncs, memoryLimitOf(flags));
   judgeMachine(to, { node, machine, quotaBytes, groups: shareOf(flags, cluster), storedBytes: 0 });
   return to;
 }

@@ -1,6 +1,7 @@
 /** Judges the facts about one machine. They are the same before it joins and while it runs. */
+import { DISK_QUOTAS, DISK_RESERVE_BYTES } from '../../core/default-quota.ts';
 import type { ClockOffset, MachineFacts, TlsFacts } from '../../operator/doctor/types.ts';
-import { neededMemoryBytes, neededMemoryText } from '../../runtime/memory/rule.ts';
+import { fullBytesOf, MEMORY_LIMIT_BYTES_MIN } from '../../runtime/memory/rule.ts';
 import type { Diagnosis } from './findings.ts';
 
 const GIB = 2 ** 30;
@@ -41,18 +42,19 @@ const quotaText = ({ quotaBytes, groups }: Machine): string =>
   `a quota of ${sizeText(quotaBytes)}${groups > 1 ? ` in each of ${groups} groups` : ''}`;
 
 export function judgeMachine(to: Diagnosis, subject: Machine): void {
-  const { node, machine, quotaBytes, groups } = subject;
+  const { node, machine } = subject;
   judgeSyncs(to, subject);
   judgeDisk(to, subject);
   judgeLimits(to, subject);
-  const needed = neededMemoryBytes(groups * quotaBytes);
-  // A size that is rounded down would be too little.
-  const sizes = neededMemoryText(groups * quotaBytes, (bytes) =>
-    sizeText(bytes < GIB ? bytes : (Math.ceil((10 * bytes) / GIB) * GIB) / 10),
-  );
-  const memory = `${sizeText(machine.memoryBytes)}; ${quotaText(subject)} needs ${sizes}`;
-  if (machine.memoryBytes < needed) to.find('MEMORY_SMALL', node, `the memory is ${memory}`);
-  else to.note('memory', node, memory);
+  const { memoryBytes } = machine;
+  const memory = `${sizeText(memoryBytes)}, of which keys may take ${sizeText(fullBytesOf(memoryBytes))}`;
+  if (memoryBytes >= MEMORY_LIMIT_BYTES_MIN) to.note('memory', node, memory);
+  else
+    to.find(
+      'MEMORY_SMALL',
+      node,
+      `the memory is ${memory}; a node needs ${sizeText(MEMORY_LIMIT_BYTES_MIN)}`,
+    );
 }
 
 function judgeSyncs(to: Diagnosis, { node, machine: { syncs } }: Machine): void {
@@ -81,7 +83,7 @@ function judgeDisk(to: Diagnosis, subject: Machine): void {
     to.find('FILE_SYSTEM_UNSAFE', node, detail, { severity: 'warning' });
   }
   // What the node stores already takes a part of that space.
-  const needed = 4 * groups * quotaBytes + GIB - storedBytes;
+  const needed = DISK_QUOTAS * groups * quotaBytes + DISK_RESERVE_BYTES - storedBytes;
   const free = `${sizeText(freeBytes)} free`;
   if (freeBytes >= needed) to.note('disk', node, `${type}, ${free}`);
   else {

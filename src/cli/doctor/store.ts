@@ -28,7 +28,8 @@ export function judgeStore(to: Diagnosis, examined: readonly Examination[]): voi
   for (const { node, warnings = [] } of examined) {
     for (const { code, detail, remedy } of warnings) {
       const isNews =
-        code === 'DISK_FULL' || code === 'RESTORING' || (code === 'QUOTA_EXCEEDED' && !isFull);
+        ['DISK_FULL', 'MEMORY_FULL', 'RESTORING'].includes(code) ||
+        (code === 'QUOTA_EXCEEDED' && !isFull);
       // A cluster waits for a restore on purpose.
       const severity = code === 'RESTORING' ? 'warning' : 'error';
       if (isNews) to.find('WRITES_REFUSED', node, `${code}: ${detail}`, { remedy, severity });

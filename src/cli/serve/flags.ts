@@ -5,16 +5,16 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
-import { parseSize } from '../../base/quantities.ts';
+import { exactSizeText, parseSize } from '../../base/quantities.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { IDS_MAX } from '../../core/formation/codec.ts';
 import { readAddress } from '../../core/roster/record.ts';
 import type { SettingValues } from '../../core/setting-table.ts';
-import { NODE_DEFAULTS } from '../../node/config.ts';
 import type { AnonymousFrom } from '../../operator/http/origins.ts';
 import { LOG_FORMATS, type LogFormat } from '../../runtime/log/formats.ts';
+import { MEMORY_LIMIT_BYTES_MIN } from '../../runtime/memory/rule.ts';
 import {
   IMPLEMENTATIONS,
   type Implementation,
@@ -58,7 +58,11 @@ export interface ServeFlags extends PasswordFlags, JoinLoginFlags {
   readonly peerPort: number | null;
   /** The settings that were given for a new cluster. */
   readonly settings: SettingValues;
-  readonly watchHistory: number;
+  readonly memoryLimit?: number;
+  readonly watchHistory?: number;
+  /** These two are for tests, which make nearly every value leave memory. */
+  readonly storeMemory?: number;
+  readonly coldValueMin?: number;
   readonly logFormat: LogFormat;
   readonly raftTrace: string | null;
   /** Null: native if it is built. */
@@ -157,11 +161,15 @@ export function serveOptions(): Option[] {
       `raise a cluster below feature level ${SERVED_LEVEL_MIN} to that level; this cannot be undone`,
     ),
     new Option(
+      '--memory-limit <size>',
+      'the most memory that the node uses (default: that of its container or its machine)',
+    ).argParser(sizeFrom(MEMORY_LIMIT_BYTES_MIN)),
+    new Option('--store-memory <size>').argParser(sizeFrom(0)).hideHelp(),
+    new Option('--cold-value-min <size>').argParser(sizeFrom(32)).hideHelp(),
+    new Option(
       '--watch-history <size>',
-      'memory for the recent changes that watches resume from; 0 turns watches off',
-    )
-      .argParser(sizeOrZero)
-      .default(NODE_DEFAULTS.historyBytesMax, '"64MiB"'),
+      'memory for the recent changes that watches resume from; 0 turns watches off (default: 64MiB, or 1/32 of the memory limit if that is less)',
+    ).argParser(sizeOrZero),
     new Option('--log-format <format>', 'format of log lines').choices(LOG_FORMATS).default('json'),
     new Option('--raft-trace <file>', 'append Raft events as JSON lines, for an external checker'),
     new Option('--net <kind>', 'network implementation (default: native if it is built)').choices(
@@ -239,6 +247,12 @@ function sizeOrZero(text: string): number {
   if (bytes === 0 || (bytes !== null && bytes >= HISTORY_BYTES_MIN)) return bytes;
   throw new InvalidArgumentError('Expected 0, or a size of at least 64KiB.');
 }
+
+const sizeFrom = (low: number) =>
+  valueParser(`a size of at least ${exactSizeText(low)}`, (text) => {
+    const bytes = parseSize(text);
+    return bytes !== null && bytes >= low ? bytes : null;
+  });
 
 function boolean(text: string): boolean {
   if (['1', 'true', 'yes', 'on'].includes(text)) return true;

@@ -10,7 +10,8 @@ import { initialSettings } from '../../core/setting-stores.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
 import type { Asked } from '../../operator/changes/ignored-flags.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import { memoryLimitBytes } from '../../runtime/memory/limit.ts';
+import { historyBytesOf } from '../../runtime/memory/rule.ts';
 import {
   type Choice,
   chooseImplementation,
@@ -28,10 +29,12 @@ import type { PeerEndpoint } from '../../runtime/peers/endpoints.ts';
 import { dialledWithinMs } from '../../runtime/peers/link.ts';
 import type { ServeFlags } from './flags.ts';
 import { asciiHost } from './peer-list.ts';
+import { leastQuotaOf } from './settings.ts';
 
 export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
   const { limits } = NODE_DEFAULTS;
-  const { groups, replicas, healAfterMs, healing } = flags.settings;
+  const { quota, replicas, healAfterMs, healing } = flags.settings;
+  const limitBytes = memoryLimitOf(flags);
   const ids = new Set<NodeId>([flags.id, ...flags.peers.map(({ id }) => id)]);
   return {
     ...NODE_DEFAULTS,
@@ -49,7 +52,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
       {
         ...DEFAULT_SETTINGS,
         named: INITIAL_NAMED,
-        quotaBytes: defaultQuotaBytes(groups),
+        quotaBytes: leastQuotaOf(flags.settings),
         awaitsRestore: flags.awaitRestore,
       },
       flags.settings,
@@ -59,10 +62,20 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     replicas: replicas ?? NODE_DEFAULTS.replicas,
     healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,
     isHealingPaused: healing === 'paused',
-    historyBytesMax: flags.watchHistory,
+    takesQuotaFromDisks: quota === undefined,
+    memoryLimitBytes: limitBytes,
+    storeMemoryBytesMax: flags.storeMemory ?? NODE_DEFAULTS.storeMemoryBytesMax,
+    coldValueBytesMin: flags.coldValueMin ?? NODE_DEFAULTS.coldValueBytesMin,
+    historyBytesMax:
+      flags.watchHistory ?? historyBytesOf(limitBytes, NODE_DEFAULTS.historyBytesMax),
     limits: { ...limits, connectionsMax: CLIENTS_MAX },
   };
 }
+
+/** Peers on a loopback address share this machine. */
+export const memoryLimitOf = ({ memoryLimit, peers, id }: ServeFlags): number =>
+  memoryLimit ??
+  memoryLimitBytes(1 + peers.filter((it) => it.id !== id && isLoopback(it.host)).length);
 
 /** What the flags ask of the cluster. */
 export function askedOf({ settings, zone, awaitRestore }: ServeFlags): Asked {

@@ -134,7 +134,8 @@ test('a flag or a variable gives each setting to a new cluster', async () => {
 });
 
 test('no cluster forms with settings that contradict each other', () => {
-  expect(formationProblem({ maxmemory: 2 ** 31 })?.detail).toMatch(/Raise --quota/);
+  expect(formationProblem({ maxmemory: 2 ** 31 })).toBeNull();
+  expect(formationProblem({ maxmemory: 2 ** 31, quota: 2 ** 30 })?.detail).toMatch(/Raise --quota/);
   expect(formationProblem({ maxmemory: 2 ** 31, quota: 2 ** 30, groups: 2 })).toBeNull();
 });
 

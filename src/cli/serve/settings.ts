@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander';
 import type { Failure } from '../../base/errors.ts';
 import { exactSizeText } from '../../base/quantities.ts';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
+import { defaultQuotaBytes } from '../../core/default-quota.ts';
 import { integer } from '../../core/setting-kinds.ts';
 import {
   type Assignment,
@@ -16,7 +17,6 @@ import {
   valuesFrom,
 } from '../../core/setting-table.ts';
 import { checkQuota } from '../../core/settings.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { valueParser } from '../options/arguments.ts';
 
 const HEADING = 'Settings of a new cluster (later, use kv config set):';
@@ -52,9 +52,13 @@ export function readServeSettings(command: Command): SettingValues {
   );
 }
 
+/** The quota of each group without `--quota`, unless the disks hold more. */
+export const leastQuotaOf = ({ groups = 1, maxmemory = 0 }: SettingValues): number =>
+  Math.max(defaultQuotaBytes(groups), Math.ceil(maxmemory / groups));
+
 /** Why no cluster can form with these settings, or null. */
 export function formationProblem(settings: SettingValues): Failure | null {
-  const { groups = 1, quota = defaultQuotaBytes(groups), maxmemory = 0 } = settings;
+  const { groups = 1, quota = leastQuotaOf(settings), maxmemory = 0 } = settings;
   if ((settings.etcdReserve ?? 0) >= quota) {
     const detail = `--etcd-reserve must be less than the quota of ${exactSizeText(quota)}. Raise --quota too`;
     return { code: 'BAD_SETTING', detail };

@@ -65,6 +65,8 @@ export function execute(
     ((flags & COMMAND_FLAG.AUTHOR) !== 0 && state.settings!.featureLevel < SINCE.auditTrail) ||
     ((flags & COMMAND_FLAG.AFTER_POP) !== 0 &&
       state.settings!.featureLevel < SINCE.marginAfterPop) ||
+    ((flags & COMMAND_FLAG.FOR_MEMORY) !== 0 &&
+      state.settings!.featureLevel < SINCE.memoryLimits) ||
     ((flags & COMMAND_FLAG.RECORDS_JOB) !== 0 && state.settings!.featureLevel < SINCE.popsNeedRoom);
   if (isEarly || !isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
   else if (state.fence.isRestoring && usesDatabase(view.operation))

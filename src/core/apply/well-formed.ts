@@ -14,7 +14,7 @@ import {
 import { AUTHOR_BYTES_MAX } from '../features/audit/public.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
-const { SESSION, NO_GROWTH, AUTHOR, AFTER_POP, TICKET, RECORDS_JOB } = COMMAND_FLAG;
+const { SESSION, NO_GROWTH, FOR_MEMORY, AUTHOR, AFTER_POP, TICKET, RECORDS_JOB } = COMMAND_FLAG;
 const UNKNOWN = -1;
 
 /** The flags that each operation allows; UNKNOWN if the operation is not a write. */
@@ -28,7 +28,8 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.INCREMENT] = SESSION;
   table[OPERATION.APPEND] = SESSION;
   table[OPERATION.TRANSACTION] = SESSION | AUTHOR;
-  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR | AFTER_POP | TICKET | RECORDS_JOB;
+  table[OPERATION.COMMANDS] =
+    SESSION | NO_GROWTH | FOR_MEMORY | AUTHOR | AFTER_POP | TICKET | RECORDS_JOB;
   table[OPERATION.CLOCK] = 0;
   table[OPERATION.EVICT] = 0;
   table[OPERATION.ETCD] = 0;

@@ -33,6 +33,7 @@ const WORDS: Partial<Record<ErrorCode, string>> = {
   STATE_DIVERGED: 'CLUSTERDOWN',
   OVERLOADED: 'TRYAGAIN',
   DISK_FULL: 'MISCONF',
+  MEMORY_FULL: 'OOM',
   FORBIDDEN: 'NOPERM',
 };
 

@@ -2,6 +2,7 @@
 
 import { SINCE } from '../capabilities.ts';
 import type { Settings } from '../types.ts';
+import { workBytesMaxOf } from './quota/request-memory.ts';
 import { bucketsMaxOf } from './removals.ts';
 import type { StoreState } from './state.ts';
 
@@ -13,5 +14,6 @@ export function setSettings(state: StoreState, settings: Settings): void {
   state.removals.bucketsMax = remembers ? bucketsMaxOf(settings.groupCount) : 0;
   state.limitBytes = settings.quotaBytes;
   state.targetBytes = settings.quotaBytes;
+  state.workBytesMax = workBytesMaxOf(settings, 0);
   state.hooks.settingsSet?.(state, before);
 }

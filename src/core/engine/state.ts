@@ -14,6 +14,7 @@ import type { FindCommand } from '../commands/lookup.ts';
 import type { Command } from '../commands/row.ts';
 import type { Lineage } from '../lineage.ts';
 import { type Headroom, ResultLane } from '../results.ts';
+import { TX_WORK_BYTES_MAX } from '../transaction.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/page-table.ts';
@@ -173,6 +174,8 @@ export interface StoreState {
   readonly quotaRefusals: Readonly<Record<'keys' | 'side', QuotaRefusal>>;
   /** A refused write sets it, and the node clears it when the quota has room. No result depends on it. */
   isNearlyFull: boolean;
+  /** The limit on `workBytes` with which a draft begins. It follows from the settings. */
+  workBytesMax: number;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   /** Snapshots begun so far. */
@@ -323,6 +326,7 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     expiredKeys: 0,
     quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, side: { neededBytes: 0, logTime: 0 } },
     isNearlyFull: false,
+    workBytesMax: TX_WORK_BYTES_MAX,
     catalogChanges: 0,
     snapshotCount: 0,
     snapshotAbandoned: false,

@@ -11,10 +11,11 @@
  *   6 SHORT             0 u64 1 if the sender accepts no more entries, else 0
  *   7 POSITIONS         0 u32 nonce · 4 u32 seen nonce · 8 found · 24 synced · 40 seen;
  *                       each position is a u64 segment and a u64 offset
+ *   8 MEMORY            0 u64 level, 0 to 3 (node/storage/memory-room.ts) · 8 u64 memory for a request
  *
  * For types 4 and 5 the message head names the group. Decoders return null for invalid input.
  */
-import { getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
+import { concatBytes, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import type { MissingEntry } from '../types.ts';
 
@@ -26,6 +27,7 @@ export const REPAIR_TYPE = {
   SNAPSHOT: 5,
   SHORT: 6,
   POSITIONS: 7,
+  MEMORY: 8,
 } as const;
 /** Rows of one WANT. */
 export const WANTED_MAX = 512;
@@ -96,6 +98,21 @@ export function encodeShort(isExhausted: boolean): Uint8Array {
 
 /** Whether a member that is low on disk space has stopped accepting entries. */
 export const decodeShort = (bytes: Uint8Array): boolean => decodeIndex(bytes) === 1;
+
+export interface MemoryReport {
+  /** How full the sender's memory is. */
+  readonly level: number;
+  readonly requestMemoryBytes: number;
+}
+
+export const encodeMemory = ({ level, requestMemoryBytes }: MemoryReport): Uint8Array =>
+  concatBytes([encodeIndex(level as LogIndex), encodeIndex(requestMemoryBytes as LogIndex)]);
+
+export function decodeMemory(bytes: Uint8Array): MemoryReport | null {
+  const level = decodeIndex(bytes.subarray(0, HEAD_BYTES));
+  const requestMemoryBytes = decodeIndex(bytes.subarray(HEAD_BYTES));
+  return level === null || requestMemoryBytes === null ? null : { level, requestMemoryBytes };
+}
 
 /** A place in a node's write-ahead log. */
 interface Position {

@@ -11,6 +11,7 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf } from '../../core/roster/record.ts';
 import { leaderOf } from '../route.ts';
 import { lacksDiskSpace } from '../storage/disk-space.ts';
+import { lacksMemory } from '../storage/memory-room.ts';
 import { lacksEtcdQuota } from '../storage/quota-alarm.ts';
 import { OWN_ALARMS } from './errors.ts';
 import { isRoot } from './rights.ts';
@@ -31,7 +32,7 @@ export const isLearner = ({ roster: { record } }: EtcdView, id: number): boolean
 
 /** The alarm NOSPACE. Clients get the same error for a full quota and for a full disk. */
 export const hasSpaceAlarm = (node: EtcdView): boolean =>
-  lacksEtcdQuota(groupOf(node).store) || lacksDiskSpace(node);
+  lacksEtcdQuota(groupOf(node).store) || lacksDiskSpace(node) || lacksMemory(node, groupOf(node));
 
 export function status(node: EtcdView): Outcome {
   const { raft, store, route } = groupOf(node);

@@ -26,6 +26,7 @@ export function errorOfRefusal(code: ErrorCode): EtcdError {
       return ETCD_ERROR.TOO_MANY_REQUESTS;
     case 'QUOTA_EXCEEDED':
     case 'DISK_FULL':
+    case 'MEMORY_FULL':
       return ETCD_ERROR.NO_SPACE;
     default:
       return ours(GRPC.UNAVAILABLE, `${code}: the request was not applied; try again`);

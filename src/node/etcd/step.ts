@@ -58,7 +58,9 @@ export function takeCalls(state: EtcdView): void {
     takeEvent(node, event);
   }
   clearList(calls);
-  if (node.compactsEtcd && now >= etcd.compactor.dueAt) etcd.compactor.runRound(node);
+  const { usedBytes, fullBytes, worstLevel } = node.space.memory;
+  const mayCompact = node.compactsEtcd || usedBytes > fullBytes / 4 || worstLevel > 0;
+  if (mayCompact && now >= etcd.compactor.dueAt) etcd.compactor.runRound(node);
   etcd.writes.send();
   if (!hasState(node)) return;
   etcd.reads.ask(node);

@@ -7,16 +7,19 @@
  */
 
 import { putU32, toHex } from '../../base/bytes.ts';
-import type { ClusterId } from '../../base/units.ts';
-import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
+import type { ClusterId, LogIndex } from '../../base/units.ts';
+import { SERVED_LEVEL_MIN, SINCE } from '../../core/capabilities.ts';
+import { quotaForDisk } from '../../core/default-quota.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
-import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.ts';
+import { DISK_TYPE, encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.ts';
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
 import { formation } from '../../core/formation/step.ts';
 import { allMembers } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
+import { encodeIndex } from '../../core/repair/codec.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
 import { encodeFormation, type Formation } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
@@ -50,6 +53,10 @@ export function stepFormation(node: MembershipView, event: FormationEvent): void
   formation.step(state, event, node.now, out);
   for (const { to, status } of out.statuses) {
     const head = { channel: CHANNEL.FORMATION, type: STATUS_TYPE, group: 0 };
+    if (status.isEmpty && (node.levels.ofId(to) ?? 0) >= SINCE.memoryLimits) {
+      const freeBytes = encodeIndex(node.ports.disk.freeBytes() as LogIndex);
+      node.peers!.send({ id: to, store: ANY_STORE }, { ...head, type: DISK_TYPE }, [freeBytes]);
+    }
     node.peers!.send({ id: to, store: ANY_STORE }, head, [
       encodeStatus(withMemberIds(node, status)),
     ]);
@@ -147,6 +154,12 @@ function writeFormation(
   const asked = node.config.settings;
   const featureLevel = Math.min(asked.featureLevel, ...levels);
   const settings = { ...asked, clusterId, tableSeed, featureLevel };
+  if (node.config.takesQuotaFromDisks && featureLevel >= SINCE.memoryLimits) {
+    const offers = voters.flatMap(({ id }) => node.space.offeredBytes.get(id) ?? []);
+    const freeBytes = Math.min(node.ports.disk.freeBytes(), ...offers);
+    const quotaBytes = quotaForDisk(freeBytes, dataGroupCount(asked.groupCount));
+    settings.quotaBytes = Math.max(asked.quotaBytes, quotaBytes);
+  }
   formGroup(node, ensureGroup(node, CATALOG_GROUP), { settings, configuration });
 }
 

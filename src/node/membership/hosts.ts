@@ -1,12 +1,15 @@
 /** What this node knows of the others: who is present, who is dead, and the planner's input. */
 
 import type { NodeId } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import type { Host, Layout } from '../../core/placement/planner.ts';
 import { allMoves, type Homes, withMove } from '../../core/placement/planner.ts';
 import type { Move, Placement } from '../../core/placement/record.ts';
 import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
+import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Neighbour } from '../cluster/placement.ts';
 import { catalogMembers } from '../common.ts';
+import { knownLevel } from '../replication/feature-level.ts';
 import { freshWord } from '../route.ts';
 import type { HostsView } from './view.ts';
 
@@ -90,7 +93,7 @@ export function layoutOf(node: HostsView, record: Placement): Layout {
     hosts: hostsOf(node, record),
     replicas: record.replicas,
     homes: record.homes,
-    bytes: routes.map(({ heard }) => heard?.bytes ?? 0),
+    bytes: routes.map(({ heard }) => (heard === null ? 0 : memoryNeededBy(node, heard))),
     busy: routes.filter((route) => freshWord(node, route)?.isSettled !== true).map(({ id }) => id),
   };
 }
@@ -125,4 +128,10 @@ export function plannedMoves(
     });
   const moves = allMoves({ ...layout, hosts, busy: [] });
   return { moves, homes: moves.reduce(withMove, record.homes) };
+}
+
+/** Estimates what a replica must keep in memory. Where values may leave, that is its keys and a stub for each KiB. */
+function memoryNeededBy(node: HostsView, { keys, bytes }: { keys: number; bytes: number }): number {
+  const hasFiles = knownLevel(node) >= SINCE.memoryLimits && node.config.memoryLimitBytes > 0;
+  return hasFiles ? Math.min(bytes, 2 * KEY_OVERHEAD_BYTES * keys + bytes / 16) : bytes;
 }

@@ -25,7 +25,9 @@ import type { StoreState } from '../../core/engine/state.ts';
 import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import type { MarkedJobs, TakenJob } from '../../core/features/redelivery/marks.ts';
 import { OPERATION } from '../../core/types.ts';
+import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
+import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
 import type { ProposingView } from './view.ts';
 
 /** Sidekiq's id follows the job's arguments, and Celery's ends the job. */
@@ -41,10 +43,11 @@ const isInUse = (store: StoreState, { operation }: RoutedRequest): boolean =>
   operation === OPERATION.COMMANDS && hasCapability(store, SINCE.popsNeedRoom);
 
 /** Whether the request is a blocked client's attempt that must wait (rule 2). */
-export function lacksRoom(node: ProposingView, store: StoreState, request: RoutedRequest): boolean {
+export function lacksRoom(node: ProposingView, group: Group, request: RoutedRequest): boolean {
+  const { store } = group;
   if (!isInUse(store, request)) return false;
-  if (2 * heldPopsOf(store).takenJobs.excessBytes(store) <= marginOf(store.limitBytes))
-    return false;
+  const hasQuota = 2 * heldPopsOf(store).takenJobs.excessBytes(store) <= marginOf(store.limitBytes);
+  if (hasQuota && memoryLevelOf(node, group) < MEMORY.OVERFULL) return false;
   const head = newCommandView();
   readCommand(request.source, request.at, request.at + request.bytes, head);
   if (head.keyBytes !== LABEL_BYTES && head.keyBytes !== LABELLED_TICKET_BYTES) return false;

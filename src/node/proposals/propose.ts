@@ -34,8 +34,14 @@ import {
 } from '../requests/batch.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/replies.ts';
 import { withTicketKey } from '../requests/ticket-key.ts';
-import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
+import {
+  exceedsQuotaMax,
+  FREEING,
+  hasDiskSpace,
+  isRefusedForSpace,
+} from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import { lacksMemory, MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
 import { exceedsShare } from '../storage/shares.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 import { makeRoom } from './expiry.ts';
@@ -47,11 +53,32 @@ import type { ProposalsView, ProposingView } from './view.ts';
 export function addToBatch(node: ProposingView, group: Group, request: RoutedRequest): void {
   const code = refusalOf(node, group, request);
   if (code === null) appendToBatch(node, group, request);
-  else if (code === 'DISK_FULL' && mayTryScripts(node, group, request)) {
-    const copy = copyOf(request);
-    copy.source[FLAGS_AT]! |= COMMAND_FLAG.NO_GROWTH;
-    appendToBatch(node, group, copy);
-  } else refuseOne(node, request.requester, request.slot, code);
+  else if (code === 'MEMORY_FULL' && request.operation === OPERATION.COMMANDS)
+    addInFullMemory(node, group, request);
+  else if (code === 'DISK_FULL' && mayTryScripts(node, group, request))
+    appendWithFlags(node, group, request, COMMAND_FLAG.NO_GROWTH);
+  else refuseOne(node, request.requester, request.slot, code);
+}
+
+function appendWithFlags(node: ProposingView, group: Group, request: RoutedRequest, flags: number) {
+  const copy = copyOf(request);
+  copy.source[FLAGS_AT]! |= flags;
+  appendToBatch(node, group, copy);
+}
+
+/** As at a full quota, workers may record their jobs, and other commands run if they add nothing. */
+function addInFullMemory(node: ProposingView, group: Group, request: RoutedRequest): void {
+  const { AFTER_POP, RECORDS_JOB, NO_GROWTH, FOR_MEMORY } = COMMAND_FLAG;
+  markIfRecord(node, group.store, request);
+  const exempt = RECORDS_JOB | (memoryLevelOf(node, group) < MEMORY.OVERFULL ? AFTER_POP : 0);
+  const code = levelRefusal(node, group, request);
+  if (code !== null) refuseOne(node, request.requester, request.slot, code);
+  else if ((request.source[request.at + FLAGS_AT]! & exempt) !== 0)
+    appendToBatch(node, group, request);
+  else if (hasCapability(group.store, SINCE.memoryLimits))
+    appendWithFlags(node, group, request, NO_GROWTH | FOR_MEMORY);
+  else if (mayTryScripts(node, group, request)) appendWithFlags(node, group, request, NO_GROWTH);
+  else refuseOne(node, request.requester, request.slot, 'MEMORY_FULL');
 }
 
 /** Only apply can tell whether a script frees space or needs more. */
@@ -90,7 +117,7 @@ function refusalOf(node: ProposingView, group: Group, request: RoutedRequest): E
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
   const { store } = group;
-  if (store.isNearlyFull && lacksRoom(node, store, request)) return 'QUOTA_EXCEEDED';
+  if (store.isNearlyFull && lacksRoom(node, group, request)) return 'QUOTA_EXCEEDED';
   if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
   // What only removes keys counts as a DELETE, so that a lock can be released on a full disk.
   const judged = node.summary.read(request).onlyFrees() ? OPERATION.DELETE : operation;
@@ -103,7 +130,11 @@ export function spaceRefusal(
   operation: number,
 ): ErrorCode | null {
   if (exceedsQuotaMax(group, operation)) return 'QUOTA_EXCEEDED';
-  return isRefusedForSpace(node, group, operation) ? 'DISK_FULL' : null;
+  if (isRefusedForSpace(node, group, operation)) return 'DISK_FULL';
+  if (node.space.memory.worstLevel < MEMORY.FULL || isRead(operation)) return null;
+  // A library needs a session for its deletes, and the number of sessions has a bound.
+  const mayGrow = !FREEING.has(operation) && operation !== OPERATION.OPEN_SESSION;
+  return mayGrow && lacksMemory(node, group) ? 'MEMORY_FULL' : null;
 }
 
 export function proposeBatches(node: ProposalsView): void {

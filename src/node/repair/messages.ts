@@ -9,6 +9,7 @@ import { type PeerFrameView, peerFrameToStore } from '../../core/protocol/peer-f
 import {
   decodeDiscard,
   decodeIndex,
+  decodeMemory,
   decodePositions,
   decodeShort,
   decodeWant,
@@ -17,6 +18,7 @@ import {
 import type { Member } from '../../core/types.ts';
 import { findGroup, wake } from '../common.ts';
 import { noteLowSpace } from '../storage/disk-space.ts';
+import { noteMemoryReport } from '../storage/memory-room.ts';
 import { noteDiscardRequest } from './discard-requests.ts';
 import { receiveDiscardApproval, supplyEntries } from './log-repair.ts';
 import { answerSnapshotRequest } from './rebuild.ts';
@@ -56,6 +58,12 @@ export function receiveRepair(node: RepairView, view: PeerFrameView, from: Membe
     case REPAIR_TYPE.SHORT:
       noteLowSpace(node, from, decodeShort(body));
       break;
+    case REPAIR_TYPE.MEMORY: {
+      const report = decodeMemory(body);
+      if (report === null) node.counters.badFrames++;
+      else noteMemoryReport(node, from, report);
+      break;
+    }
     case REPAIR_TYPE.POSITIONS: {
       const positions = decodePositions(body);
       if (positions === null) node.counters.badFrames++;

@@ -38,6 +38,7 @@ export function watchRoomForWorkers(node: CommonView): void {
   workers.needMargin = false;
   const settings = workers.isEmpty ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
   if (!settings) return;
+  workers.needMargin = workers.isMemoryShort;
   for (const route of node.routes) workers.needMargin ||= isNearlyFull(route, settings);
 }
 
@@ -51,14 +52,16 @@ function isNearlyFull({ id, replica, heard }: Route, settings: Settings): boolea
  * Call it at intervals. It tells each replica whether to look out for the records of jobs. A cache is always
  * nearly full, and needs that only while it refuses writes.
  */
-export function watchRoomForRecords({ groups }: CommonView): void {
+export function watchRoomForRecords({ groups, connections }: CommonView): void {
+  const { isMemoryShort } = connections.workers;
   for (const { store } of groups) {
     if (store.settings === null) continue;
     const { limitBytes, quotaRefusals } = store;
     const eviction = evictionOf(store);
     const isRefusing = quotaRefusals.keys.neededBytes > 0;
     const share = eviction === null ? NEARLY_FULL : 1;
-    store.isNearlyFull = isRefusing || countedBytes(store, limitBytes) >= share * limitBytes;
+    store.isNearlyFull =
+      isRefusing || isMemoryShort || countedBytes(store, limitBytes) >= share * limitBytes;
     // A follower must know the excess too, because it may become the leader.
     heldPopsOf(store).takenJobs.excessBytes(store);
   }

@@ -41,6 +41,7 @@ import {
   logLimitBytes,
   reservedBytes,
 } from './log-limits.ts';
+import type { MemoryRoom } from './memory-room.ts';
 import { forgetRefusals } from './quota-alarm.ts';
 import { limitRetention } from './retention.ts';
 import type { LogSpaceView, StorageView } from './view.ts';
@@ -76,6 +77,13 @@ export class DiskSpace {
   transferredAt = millis(0);
   /** Until when a leader's DISK_FULL for a forwarded write counts. Only reports depend on it. */
   refusedUntil = millis(0);
+  /** The free disk space that empty peers have named, by their ids. A new cluster's quota follows from it. */
+  readonly offeredBytes = new Map<number, number>();
+  readonly memory: MemoryRoom;
+
+  constructor(memory: MemoryRoom) {
+    this.memory = memory;
+  }
 }
 
 /** Polls the disk at intervals. It runs in every turn while space is not ample. */
@@ -193,7 +201,7 @@ export function lacksDiskSpace(node: LogSpaceView): boolean {
 }
 
 /** Commands that never grow the state. */
-const FREEING: ReadonlySet<number> = new Set([
+export const FREEING: ReadonlySet<number> = new Set([
   OPERATION.DELETE,
   OPERATION.CLOSE_SESSION,
   OPERATION.SETTINGS,

@@ -32,6 +32,7 @@ export type IdentityView = Pick<StorageFields, 'identity' | 'identityOut' | 'sto
 
 export type StorageView = StorageFields &
   Pick<SharedFields, 'ports' | 'previousTurnAt'> &
+  Pick<ReplicationFields, 'levels'> &
   StoreJobView &
   WalStepView &
   LogSpaceView &

@@ -19,6 +19,7 @@ const OVERLOADED = 'OVERLOADED: this node keeps refusing requests, because its q
 const END_TEXTS: Readonly<Record<Refusal['reason'] | 'overloaded', string>> = {
   quota: 'the quota has room for writes again',
   disk: 'the disks have space for writes again',
+  memory: 'the nodes have memory for writes again',
   restoring: 'the cluster no longer waits for a restore',
   following: 'the cluster no longer follows a source',
   sealed: 'the cluster is no longer sealed',

@@ -24,7 +24,11 @@ export class RecentSyncs {
 }
 
 /** `directory` must exist. */
-export async function machineFacts(directory: string, syncs: RecentSyncs): Promise<MachineFacts> {
+export async function machineFacts(
+  directory: string,
+  syncs: RecentSyncs,
+  limitBytes = 0,
+): Promise<MachineFacts> {
   const own = (name: string) => readFile(`/proc/self/${name}`, 'utf8').catch(() => '');
   const [path, space, mounts, limits] = await Promise.all([
     realpath(directory),
@@ -41,7 +45,7 @@ export async function machineFacts(directory: string, syncs: RecentSyncs): Promi
     fileSystem: fileSystemOf(path, mounts),
     freeBytes: space.bavail * space.bsize,
     syncs: syncs.times(),
-    memoryBytes: memoryLimitBytes(),
+    memoryBytes: limitBytes || memoryLimitBytes(),
     cores: availableParallelism(),
     openFiles: limit('open files'),
     addressSpaceBytes: limit('address space'),

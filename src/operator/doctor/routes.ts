@@ -45,7 +45,7 @@ export function doctorRoutes(
   const own = async (): Promise<Examination> => {
     const cameAt = Date.now();
     probing ??= Promise.all([
-      machineFacts(sources.directory, syncs),
+      machineFacts(sources.directory, syncs, sources.node.config.memoryLimitBytes),
       Promise.all(members.peers.map((peer) => reachOf(sources, peer))),
     ]).finally(() => {
       probing = null;

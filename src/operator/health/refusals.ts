@@ -7,13 +7,21 @@ import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { exceedsQuotaMax, lacksDiskSpace } from '../../node/storage/disk-space.ts';
+import { lacksMemory, MEMORY } from '../../node/storage/memory-room.ts';
 import { lacksQuota, remembersRefusal } from '../../node/storage/quota-alarm.ts';
 import type { LogSpaceView } from '../../node/storage/view.ts';
 import { hasSeveralGroups } from '../../runtime/catalog.ts';
 import { listText } from '../groups/texts.ts';
 import { restoreWarnings, standbyOf } from '../standby/own-view.ts';
 
-export const REFUSAL_REASONS = ['quota', 'disk', 'restoring', 'following', 'sealed'] as const;
+export const REFUSAL_REASONS = [
+  'quota',
+  'disk',
+  'memory',
+  'restoring',
+  'following',
+  'sealed',
+] as const;
 
 export interface Refusal {
   readonly reason: (typeof REFUSAL_REASONS)[number];
@@ -23,7 +31,9 @@ export interface Refusal {
 
 /** `recent`: also a quota that has refused a write in the last seconds, and has room again. */
 export function refusalsOf(node: LogSpaceView, span: 'now' | 'recent' = 'now'): Refusal[] {
-  return [quotaRefusal(node, span), diskRefusal(node), closure(node)].flatMap((it) => it ?? []);
+  return [quotaRefusal(node, span), diskRefusal(node), memoryRefusal(node), closure(node)].flatMap(
+    (it) => it ?? [],
+  );
 }
 
 function quotaRefusal(node: LogSpaceView, span: 'now' | 'recent'): Refusal | null {
@@ -50,6 +60,22 @@ function diskRefusal(node: LogSpaceView): Refusal | null {
       : `DISK_FULL: ${level}: ${freeBytes} bytes are free on this node's disk. ` +
         'Writes are refused unless a majority of the voters has space';
   return { reason: 'disk', text };
+}
+
+function memoryRefusal(node: LogSpaceView): Refusal | null {
+  if (!node.groups.some((group) => lacksMemory(node, group))) return null;
+  const { level, reports, fullBytes } = node.space.memory;
+  const full = [[node.config.id, { level }] as const, ...reports].filter(
+    ([, it]) => it.level >= MEMORY.FULL,
+  );
+  const nodes = listText(
+    'node',
+    full.map(([id]) => id).sort((a, b) => a - b),
+  );
+  const isLowered = level >= MEMORY.FULL && fullBytes < node.config.fullMemoryBytes;
+  const cause = isLowered ? '. Buffers or other processes have taken the rest of it' : '';
+  const text = `MEMORY_FULL: writes that add data are refused, because the memory of ${nodes} is full${cause}`;
+  return { reason: 'memory', text };
 }
 
 /** The cluster is closed on purpose. */

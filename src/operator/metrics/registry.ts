@@ -328,8 +328,8 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   );
   gauge(
     'apex_memory_limit_bytes',
-    "The memory limit of the node's container, or else the memory of its machine.",
-    memoryLimitBytes,
+    "The node's `--memory-limit`, which is by default that of its container or its machine.",
+    () => node.config.memoryLimitBytes || memoryLimitBytes(),
   );
   gauge('apex_raft_has_leader', 'Whether this node knows a leader.', hasLeader);
   gauge(

@@ -1,64 +1,60 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../core/settings.ts';
-import type { LogLine } from '../log/log.ts';
-import { HEAP_BYTES_MIN } from './heap.ts';
-import { defaultQuotaBytes, MemoryCheck } from './limit.ts';
-import {
-  capacityBytes,
-  LARGEST_REQUEST_BYTES,
-  neededMemoryBytes,
-  OVERHEAD_BYTES,
-  QUOTA_FACTOR,
-  safeMemoryBytes,
-} from './rule.ts';
+import { nodeId } from '../../base/units.ts';
+import { DEFAULT_SETTINGS, REQUEST_MEMORY } from '../../core/settings.ts';
+import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
+import { containerCacheBytes } from './limit.ts';
+import { fullBytesOf, MEMORY_LIMIT_BYTES_MIN, requestBytesOf, withinMemory } from './rule.ts';
 
 const [MIB, GIB] = [2 ** 20, 2 ** 30];
-const [NEEDED, SAFE] = [
-  neededMemoryBytes(defaultQuotaBytes()),
-  safeMemoryBytes(defaultQuotaBytes()),
-];
-const RULE = `${QUOTA_FACTOR} × the quota + ${OVERHEAD_BYTES / MIB} MiB`;
+const CONFIG: NodeConfig = {
+  ...NODE_DEFAULTS,
+  id: nodeId(1),
+  ids: [nodeId(1)],
+  addresses: new Map(),
+  settings: DEFAULT_SETTINGS,
+};
 
 const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
-const size = (bytes: number) => (bytes % (GIB / 4) ? `${bytes / MIB} MiB` : `${bytes / GIB} GiB`);
-const cells = (gib: number) =>
-  `| ${size(neededMemoryBytes(gib * GIB))} | ${size(safeMemoryBytes(gib * GIB))} |`;
+const size = (bytes: number) =>
+  bytes < GIB ? `${Math.floor(bytes / MIB)} MiB` : `${Number((bytes / GIB).toFixed(1))} GiB`;
+
+test.each([0.5, 1, 2, 4, 16])('the manual has the figures for %d GiB', (gib) => {
+  const config = withinMemory(CONFIG, gib * GIB, gib * GIB);
+  const { storeMemoryBytesMax, fullMemoryBytes, requestMemoryBytes } = config;
+  const cells = [gib * GIB, storeMemoryBytesMax, fullMemoryBytes, requestMemoryBytes];
+  expect(read('docs/operate/sizing.md')).toContain(`| ${cells.map(size).join(' | ')} |`);
+});
+
+test('at every limit, full stores and a request leave 300 MiB, and more memory holds no less', () => {
+  for (let limit = MEMORY_LIMIT_BYTES_MIN; limit < 100 * GIB; limit += 37 * MIB) {
+    expect(limit - fullBytesOf(limit) - requestBytesOf(limit)).toBeGreaterThan(300 * MIB);
+    expect(fullBytesOf(limit + 37 * MIB)).toBeGreaterThan(fullBytesOf(limit));
+  }
+});
+
+test('a large machine lowers no limit of clients', () => {
+  const config = withinMemory(CONFIG, 8 * GIB, 6 * GIB);
+  expect([config.limits, config.settings]).toEqual([CONFIG.limits, CONFIG.settings]);
+  expect(config.requestMemoryBytes).toBe(REQUEST_MEMORY.high);
+});
+
+test('a small heap lowers the memory of a request, and a lower setting or budget stays', () => {
+  expect(withinMemory(CONFIG, 8 * GIB, 256 * MIB).requestMemoryBytes).toBe(256 * MIB);
+  const named = { ...DEFAULT_SETTINGS.named, requestMemoryBytes: 64 * MIB };
+  const own = { settings: { ...DEFAULT_SETTINGS, named }, storeMemoryBytesMax: MIB };
+  expect(withinMemory({ ...CONFIG, ...own }, 8 * GIB, 6 * GIB)).toMatchObject(own);
+});
+
+const SECOND = 'anon 9\nfile 50\ninactive_file 30\nactive_file 12\n';
+const FIRST = 'inactive_file 1\nactive_file 1\ntotal_inactive_file 30\ntotal_active_file 12\n';
 
 test.each([
-  ['README.md', [RULE, size(LARGEST_REQUEST_BYTES)]],
-  ['docs/operate/sizing.md', [RULE, size(LARGEST_REQUEST_BYTES), ...[0.25, 1, 4, 16].map(cells)]],
-  ['docs/concepts/groups.md', [12, 6, 3].map((groups) => `| ${groups} ${cells(groups)}`)],
-  ['docs/operate/kubernetes.md', [`${size(NEEDED)} free`, `up to ${size(SAFE)}`]],
-  [
-    'deploy/kubernetes/apex-kv.yaml',
-    [`requests: { cpu: "1", memory: ${NEEDED / MIB}Mi }`, `limits: { memory: ${SAFE / MIB}Mi }`],
-  ],
-])('%s has the figures of the rule', (path, texts) => {
-  expect(texts.filter((text) => !read(path).includes(text))).toEqual([]);
-});
-
-test('with room for the largest request, even the smallest node gets the heap for it', () => {
-  const percent = Number(/--max-old-space-size-percentage=(\d+)/.exec(read('bin/kv'))![1]);
-  expect((safeMemoryBytes(0) * percent) / 100).toBeGreaterThanOrEqual(HEAP_BYTES_MIN);
-});
-
-test('placement gives a node as much data as the rule allows', () => {
-  expect([NEEDED, NEEDED - 1, MIB].map(capacityBytes)).toEqual([GIB, GIB - MIB, 1]);
-});
-
-test.each([
-  [NEEDED - 1, 1, ['node.memory-limit'], 1],
-  [NEEDED, 1, ['node.request-memory'], 0],
-  [SAFE - 1, 1, ['node.request-memory'], 0],
-  [SAFE, 1, [], 0],
-  [SAFE, 2, ['node.request-memory'], 0],
-  [SAFE, 3, ['node.memory-limit'], 1],
-])('a node with %d bytes and %d groups logs %j once', (limitBytes, groups, expected, warnings) => {
-  const events: string[] = [];
-  const write = ({ event }: LogLine) => void events.push(event);
-  const check = new MemoryCheck({ info: write, warn: write }, limitBytes);
-  check.check({ ...DEFAULT_SETTINGS }, groups);
-  check.check({ ...DEFAULT_SETTINGS }, groups);
-  expect([events, check.warnings.length]).toEqual([expected, warnings]);
+  ['0::/system.slice/a.service\n', '/sys/fs/cgroup/system.slice/a.service/memory.stat', SECOND, 42],
+  ['0::/docker/a\n', '/sys/fs/cgroup/memory.stat', SECOND, 42],
+  ['4:memory:/a\n0::/\n', '/sys/fs/cgroup/memory/a/memory.stat', FIRST, 42],
+  ['', '/elsewhere', SECOND, null],
+])('the file cache of the cgroup %j is read from %s', (groups, path, stat, expected) => {
+  const files: Record<string, string> = { '/proc/self/cgroup': groups, [path]: stat };
+  expect(containerCacheBytes((name) => files[name] ?? '')).toBe(expected);
 });

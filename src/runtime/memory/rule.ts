@@ -1,37 +1,67 @@
 /**
- * The memory that a node needs (docs/operate/sizing.md#memory).
+ * How a node divides its memory limit (docs/operate/sizing.md#memory). rule.test.ts holds the manual
+ * to these numbers.
  *
- * The warning at start, `kv doctor`, placement and `kv import --check` compute it here. rule.test.ts
- * holds the manual and the deployment files to these numbers.
+ *   │ the stores │ their waste │ one request │ Node, the log, history, buffers and garbage │
  */
+import { REQUEST_MEMORY } from '../../core/settings.ts';
+import type { NodeConfig } from '../../node/config.ts';
+import { BUDGET_SHARE } from '../../node/storage/memory-room.ts';
+
 const MIB = 2 ** 20;
-/** The data, and a quarter for free space between its records, growing tables and garbage. */
-export const QUOTA_FACTOR = 1.25;
-/** Node, the latest entries and changes, the buffers of snapshots and links, and more garbage. */
-export const OVERHEAD_BYTES = 512 * MIB;
-/**
- * What the largest legal request takes while it runs. It comes on top of the rule, because few
- * programs come near it. Only a node with this room survives every request.
- */
-export const LARGEST_REQUEST_BYTES = 1536 * MIB;
+/** With less than this, the shares below add up to more than the limit. */
+export const MEMORY_LIMIT_BYTES_MIN = 512 * MIB;
+/** A store has addresses for a third more. */
+const BUDGET_BYTES_MAX = 36 * 1024 * MIB;
 
-/** `quotaBytes` is the sum over the groups that the node holds. */
-export const neededMemoryBytes = (quotaBytes: number): number =>
-  Math.ceil(QUOTA_FACTOR * quotaBytes) + OVERHEAD_BYTES;
+const clamp = (bytes: number, low: number, high: number): number =>
+  Math.max(low, Math.min(Math.floor(bytes / MIB) * MIB, high));
 
-/** The rule, with room for the largest request. */
-export const safeMemoryBytes = (quotaBytes: number): number =>
-  neededMemoryBytes(quotaBytes) + LARGEST_REQUEST_BYTES;
+/** The memory that one request may take while it runs. */
+export const requestBytesOf = (limitBytes: number): number =>
+  clamp(limitBytes / 8, REQUEST_MEMORY.low, REQUEST_MEMORY.high);
 
-/** The largest quota that the rule allows, in whole MiB. It is below 1 if none fits. */
-export const fittingQuotaMib = (limitBytes: number): number =>
-  Math.floor((limitBytes - OVERHEAD_BYTES) / QUOTA_FACTOR / MIB);
+/** The size of the stores at which a node refuses growth. */
+export function fullBytesOf(limitBytes: number): number {
+  const overheadBytes = Math.min(192 * MIB + limitBytes / 4, 512 * MIB);
+  const restBytes = limitBytes - overheadBytes - requestBytesOf(limitBytes) - limitBytes / 32;
+  return clamp(restBytes, 32 * MIB, limitBytes);
+}
 
-/** The data that fits by the rule. It is at least 1, because 0 would mean that there is no limit. */
-export const capacityBytes = (limitBytes: number): number =>
-  Math.max(1, fittingQuotaMib(limitBytes) * MIB);
+/** The default of `--watch-history`. */
+export const historyBytesOf = (limitBytes: number, usualBytes: number): number =>
+  clamp(limitBytes / 32, MIB, usualBytes);
 
-/** Names the needed memory and the safe memory, for messages. */
-export const neededMemoryText = (quotaBytes: number, textOf: (bytes: number) => string): string =>
-  `${textOf(neededMemoryBytes(quotaBytes))}, or ${textOf(safeMemoryBytes(quotaBytes))} ` +
-  'with room for the largest request';
+/** Lowers what `config` may use to fit the limit. A running request lives mostly in Node's heap. */
+export function withinMemory(
+  config: NodeConfig,
+  limitBytes: number,
+  heapBytes: number,
+): NodeConfig {
+  const { limits, settings } = config;
+  const fullBytes = fullBytesOf(limitBytes);
+  const requestMemoryBytes = requestBytesOf(Math.min(limitBytes, 8 * heapBytes));
+  const buffer = (usualBytes: number): number => Math.min(usualBytes, requestBytesOf(limitBytes));
+  const budgetBytes = Math.min(fullBytes * BUDGET_SHARE, BUDGET_BYTES_MAX);
+  const askedBytes = Math.min(settings.named.requestMemoryBytes, requestMemoryBytes);
+  return {
+    ...config,
+    memoryLimitBytes: limitBytes,
+    fullMemoryBytes: fullBytes,
+    requestMemoryBytes,
+    capacityBytes: config.capacityBytes || fullBytes,
+    storeMemoryBytesMax: Math.min(config.storeMemoryBytesMax, budgetBytes),
+    settings: { ...settings, named: { ...settings.named, requestMemoryBytes: askedBytes } },
+    // The index of a full log then takes an eighteenth of the limit.
+    snapshotLogEntries: Math.min(config.snapshotLogEntries, Math.floor(limitBytes / 4096)),
+    forwardKeptBytesMax: buffer(config.forwardKeptBytesMax),
+    turnValueBytesMax: buffer(config.turnValueBytesMax),
+    subscriptionBytesMax: buffer(config.subscriptionBytesMax),
+    trackingBytesMax: buffer(config.trackingBytesMax),
+    limits: {
+      ...limits,
+      unsentTotalBytesMax: buffer(limits.unsentTotalBytesMax),
+      partialTotalBytesMax: buffer(limits.partialTotalBytesMax),
+    },
+  };
+}

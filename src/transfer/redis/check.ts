@@ -18,7 +18,6 @@ import { COMMANDS } from '../../core/protocol/resp/table.ts';
 import { dataGroupCount, keyRing, type Ring } from '../../core/router/ring.ts';
 import { parseSetting, type Setting } from '../../core/setting-table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
-import { neededMemoryText } from '../../runtime/memory/rule.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { accountOf } from '../account.ts';
@@ -376,13 +375,15 @@ export class RedisCheck {
     const { maxmemory, quota } = limitsForRedis(this.#cache.bytes || own, shared, held);
     const keyBytes = limitsForRedis(0, groups * Math.max(...this.#groupBytes)).quota;
     const need = { keyBytes, limitBytes: quota, isOneGroup: false };
-    const { text, totalBytes } = adviseQuota(need, target);
+    const { text } = adviseQuota(need, target);
     const grown = maxmemory > bytes ? `, and may grow to ${sizeText(maxmemory)}` : '';
     this.#add('quota', `the keys need about ${sizeText(bytes)}${grown}; ${text}`);
     if (typeof target === 'string') this.#add('unknown', target);
     this.#adviseEviction(maxmemory);
-    const needed = neededMemoryText(totalBytes, (size) => `${Math.ceil(size / MIB)} MiB`);
-    this.#add('memory', `a node that holds this quota needs ${needed}`);
+    this.#add(
+      'memory',
+      'keys and small values stay in memory, and larger values may move to disk (docs/operate/sizing.md#memory)',
+    );
   }
 }
 

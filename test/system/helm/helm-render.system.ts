@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
 import { parsePlan } from '../../../src/cli/kubernetes/plan.ts';
 import { valuesFrom } from '../../../src/core/setting-table.ts';
-import { neededMemoryBytes, safeMemoryBytes } from '../../../src/runtime/memory/rule.ts';
 import { CLUSTER_NAME } from '../../../src/runtime/tls/identity.ts';
 import { REPOSITORY } from '../harness/programs.ts';
 import { CHART, expand, HELM, type Manifest } from './chart.ts';
@@ -116,12 +115,16 @@ test("the NetworkPolicy admits the release's pods and labelled clients, and no o
   assert.deepEqual(portsFor({ 'apex-kv-client': 'true' }), [7001]);
 });
 
-test('memory follows the rule, and a given field replaces only itself', () => {
+test('memory is given or holds the quota, and a given field replaces only itself', () => {
   const all = render({ quota: '85MiB', groups: 3, resources: { requests: { cpu: '2' } } });
-  const mib = (bytes: number): string => `${Math.ceil(bytes / MIB)}Mi`;
   assert.deepEqual(containerOf(find(all, 'StatefulSet')).resources, {
-    requests: { cpu: '2', memory: mib(neededMemoryBytes(255 * MIB)) },
-    limits: { memory: mib(safeMemoryBytes(255 * MIB)) },
+    requests: { cpu: '2', memory: '831Mi' },
+    limits: { memory: '2367Mi' },
+  });
+  const backlog = render({ quota: '100GiB', memory: '2GiB', storage: { size: '401Gi' } });
+  assert.deepEqual(containerOf(find(backlog, 'StatefulSet')).resources, {
+    requests: { cpu: '1', memory: '2048Mi' },
+    limits: { memory: '2048Mi' },
   });
 });
 

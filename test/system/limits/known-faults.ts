@@ -44,7 +44,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
       },
       // Node chooses this heap by itself in a container of 1 GiB.
       {
-        file: 'src/runtime/memory/heap.ts',
+        file: 'test/system/limits/subject.ts',
         find: 'HEAP_BYTES_MIN = 1024 * MIB',
         replace: 'HEAP_BYTES_MIN = 512 * MIB',
       },

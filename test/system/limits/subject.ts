@@ -1,4 +1,4 @@
-/** The node that a run tests. It has a process of its own, with the least heap that a node gets. */
+/** The node that a run tests. It has a process of its own, with the least heap that allows every request. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -7,11 +7,12 @@ import { expecting } from '../../../src/backup/failure.ts';
 import { Source } from '../../../src/backup/source.ts';
 import type { Address } from '../../../src/client/address.ts';
 import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
-import { HEAP_BYTES_MIN } from '../../../src/runtime/memory/heap.ts';
 import { MIB } from '../heavy/data.ts';
 import { exchange } from '../heavy/exchange.ts';
 import type { Answer, Order } from './node.ts';
 
+/** The least heap with which a cluster keeps the highest `request-memory`. */
+const HEAP_BYTES_MIN = 1024 * MIB;
 const HOST = '127.0.0.1';
 /** It only catches hangs, and must hold for the restore of a million keys on a busy machine. */
 export const PATIENCE_MS = 1_800_000;

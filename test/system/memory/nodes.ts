@@ -10,6 +10,9 @@ const PLAIN_NODE = 2;
 
 export const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
 
+/** What a node may take while all of its quota is in memory: a quarter for free space, and the rest of the process. */
+export const peakBytesOf = (quotaBytes: number): number => 1.25 * quotaBytes + 512 * MIB;
+
 export const pidOf = (cluster: Cluster, id: number): number => cluster.member(id).process!.pid;
 
 export function bootNodes(fixture: Fixture, quotaBytes: number): Promise<Cluster> {

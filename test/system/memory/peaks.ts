@@ -1,5 +1,5 @@
 /**
- * Compares the peak resident memory of three nodes with the rule in src/runtime/memory/rule.ts.
+ * Compares the peak resident memory of three nodes with their data, all of which stays in memory.
  *
  * 1. It fills the quota.
  * 2. It pauses a follower, and overwrites at full speed until the leader has dropped the entries that
@@ -9,13 +9,21 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
-import { neededMemoryBytes, safeMemoryBytes } from '../../../src/runtime/memory/rule.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { demand } from '../harness/verdict.ts';
 import { exchange, succeed } from '../heavy/exchange.ts';
 import { residentBytesMax } from '../storms/figures.ts';
-import { bootNodes, inMib, MIB, pidOf, showPurposes, snapshotIndexOf, statusOf } from './nodes.ts';
+import {
+  bootNodes,
+  inMib,
+  MIB,
+  peakBytesOf,
+  pidOf,
+  showPurposes,
+  snapshotIndexOf,
+  statusOf,
+} from './nodes.ts';
 import type { Shape } from './shapes.ts';
 
 const CATCH_UP_WITHIN_MS = 300_000;
@@ -124,7 +132,7 @@ export async function checkPeaks(
   quotaBytes: number,
 ): Promise<Cluster> {
   const cluster = await bootNodes(fixture, quotaBytes);
-  const bytesMax = neededMemoryBytes(quotaBytes);
+  const bytesMax = peakBytesOf(quotaBytes);
   const writer = new Writer(cluster, shape, await cluster.untilLeader(), quotaBytes);
   await writer.fill();
   judge(cluster, `node ${writer.leader} leads, and the quota is full`, bytesMax);
@@ -141,9 +149,9 @@ export async function checkPeaks(
   return cluster;
 }
 
-/** The rule has an extra for scripts of a million keys. */
+/** Scripts of a million keys take more, and so does their garbage. */
 export async function checkLargestRequests(cluster: Cluster, quotaBytes: number): Promise<void> {
   await runLargestRequests(cluster);
-  judge(cluster, 'the largest requests', safeMemoryBytes(quotaBytes));
+  judge(cluster, 'the largest requests', peakBytesOf(quotaBytes) + 1536 * MIB);
   await rest(cluster);
 }

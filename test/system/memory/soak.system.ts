@@ -9,13 +9,12 @@
  * ends before the memory is level, and is judged only by the rule and by its descriptors.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { neededMemoryBytes } from '../../../src/runtime/memory/rule.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { systemTest } from '../harness/fixture.ts';
 import { SEARCH_SECONDS, sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
 import { descriptors, residentBytes, residentBytesMax } from '../storms/figures.ts';
-import { bootNodes, inMib, MIB, pidOf, showPurposes, statusOf } from './nodes.ts';
+import { bootNodes, inMib, MIB, peakBytesOf, pidOf, showPurposes, statusOf } from './nodes.ts';
 import { VISITS } from './soak-load.ts';
 
 const ROUNDS_PER_SECOND = 5;
@@ -96,7 +95,7 @@ systemTest(
     console.log(`the second third: ${textOf(middle)}\nthe last third:   ${textOf(last)}`);
     for (const id of cluster.ids) {
       const peak = residentBytesMax(pidOf(cluster, id));
-      demand(peak <= neededMemoryBytes(QUOTA_BYTES), `node ${id} has taken ${inMib(peak)} MiB`);
+      demand(peak <= peakBytesOf(QUOTA_BYTES), `node ${id} has taken ${inMib(peak)} MiB`);
       // The HTTP API keeps one connection to its own node.
       await until(`node ${id} has no clients`, CLOSE_WITHIN_MS, async () => {
         return (await statusOf(cluster, id)).connections <= 1;

@@ -4,16 +4,21 @@
 {{- end }}
 
 {{/*
-Takes a list of the root and the values that replace the result. The request is the memory rule of
-docs/operate/sizing.md, and the limit adds room for the largest request. It counts all groups, so that
+Takes a list of the root and the values that replace the result. Without `memory`, the pods get enough to
+keep their quotas in memory, and the limit adds room for a large request. That counts all groups, so that
 three pods can take them over when the cluster shrinks.
 */}}
 {{- define "apex-kv.resources" -}}
 {{- $values := (first .).Values -}}
-{{- $data := mul (include "apex-kv.mib" $values.quota) $values.groups -}}
+{{- $data := mul (min 16384 (include "apex-kv.mib" $values.quota)) $values.groups -}}
 {{- $rule := add $data (div (add $data 3) 4) 512 -}}
+{{- $limit := add $rule 1536 -}}
+{{- with $values.memory -}}
+{{- $rule = include "apex-kv.mib" . | atoi -}}
+{{- $limit = $rule -}}
+{{- end -}}
 {{- $requests := dict "cpu" "1" "memory" (printf "%dMi" $rule) -}}
-{{- $limits := dict "memory" (printf "%dMi" (add $rule 1536)) -}}
+{{- $limits := dict "memory" (printf "%dMi" $limit) -}}
 {{- mergeOverwrite (dict "requests" $requests "limits" $limits) (last . | default dict) | toYaml -}}
 {{- end }}
 

@@ -6,7 +6,7 @@
 
 {{- $settings := .Values.settings | default dict }}
 {{- if or (hasKey $settings "quota") (hasKey $settings "groups") }}
-{{- fail "Set quota and groups at the top of the values, because the pods' memory follows from them." }}
+{{- fail "Set quota and groups at the top of the values, because the chart checks the volumes against them." }}
 {{- end }}
 
 {{- $quota := include "apex-kv.mib" .Values.quota | atoi }}

@@ -19,7 +19,7 @@ import { Rows } from '../../commands/result-reader.ts';
 import type { Run, Translation } from '../../commands/row.ts';
 import type { WholeGroup } from '../../commands/whole-group.ts';
 import { RespWriter } from '../../commands/writer.ts';
-import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { TX_RESULT_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
@@ -182,7 +182,7 @@ export class StoreCall implements Translation, KeySpace {
 
   get isTooLarge(): boolean {
     const isLong = this.#reply.mark - this.#replyFrom > TX_RESULT_BYTES_MAX;
-    return isLong || this.#draft.workBytes > TX_WORK_BYTES_MAX;
+    return isLong || this.#draft.workBytes > this.#draft.workBytesMax;
   }
 
   get isDue(): boolean {
@@ -194,15 +194,17 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   get slack(): number {
-    const { budget, workBytes } = this.#draft;
+    const { budget, workBytes, workBytesMax } = this.#draft;
     const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
-    return Math.min(budget.limit - budget.spent - 1, replyRoom, TX_WORK_BYTES_MAX - workBytes) | 0;
+    return Math.min(budget.limit - budget.spent - 1, replyRoom, workBytesMax - workBytes) | 0;
   }
 
   hasRoom(share: number): boolean {
     const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
-    const workRoom = TX_WORK_BYTES_MAX - this.#draft.workBytes;
-    return replyRoom * share >= TX_RESULT_BYTES_MAX && workRoom * share >= TX_WORK_BYTES_MAX;
+    const { workBytes, workBytesMax } = this.#draft;
+    return (
+      replyRoom * share >= TX_RESULT_BYTES_MAX && (workBytesMax - workBytes) * share >= workBytesMax
+    );
   }
 
   get spareBytes(): number {
@@ -388,7 +390,7 @@ export class StoreCall implements Translation, KeySpace {
   charge(bytes: number): boolean {
     const draft = this.#draft;
     draft.workBytes += bytes;
-    if (draft.workBytes > TX_WORK_BYTES_MAX) return false;
+    if (draft.workBytes > draft.workBytesMax) return false;
     draft.budget.spent += bytes;
     // At level 4 the budget is the script's fuel, and the script ends when that is spent.
     return !this.isInScript || this.level >= SINCE.longScripts || !draft.budget.isSpent;

@@ -37,6 +37,7 @@ import {
 } from '../collections/typed-value.ts';
 import { tableOf } from '../databases.ts';
 import type { Notifier } from '../notifier.ts';
+import { workBytesMaxOf } from '../quota/request-memory.ts';
 import { removalId } from '../removals.ts';
 import type { StoreState } from '../state.ts';
 import { isLarge, isLease, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
@@ -81,6 +82,8 @@ export class Draft {
   earliestDeadline = NO_DEADLINE;
   /** See TX_WORK_BYTES_MAX. */
   workBytes = 0;
+  /** The limit on `workBytes`. Below the highest `request-memory`, each further key of a large request lowers it. */
+  workBytesMax = TX_WORK_BYTES_MAX;
   hits = 0;
   misses = 0;
   /** The running command has the trait `isUse`. */
@@ -154,7 +157,7 @@ export class Draft {
 
   /** A long command must pause now, or stop for good. */
   get isDue(): boolean {
-    return this.budget.isSpent || this.workBytes > TX_WORK_BYTES_MAX;
+    return this.budget.isSpent || this.workBytes > this.workBytesMax;
   }
 
   /** Starts in the store's selected database, at the log time of its context. */
@@ -178,6 +181,7 @@ export class Draft {
     this.derivedBytes = 0;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;
+    this.workBytesMax = state.workBytesMax;
     this.hits = 0;
     this.misses = 0;
     this.foundKeys = 0;
@@ -459,6 +463,8 @@ export class Draft {
     key.keyAt = keyAt;
     key.keyBytes = keyBytes;
     if (row === ROWS_KEPT) this.packed ??= new PackedBytes();
+    if (row >= ROWS_KEPT)
+      this.workBytesMax = workBytesMaxOf(this.#state!.settings!, row - ROWS_KEPT);
     this.packed?.packName(key);
     key.hashHigh = table.hashHigh;
     key.hashLow = table.hashLow;

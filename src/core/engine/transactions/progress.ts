@@ -33,6 +33,8 @@ export class Progress {
   isWords = false;
   /** COMMAND_FLAG.NO_GROWTH is set. */
   mustNotGrow = false;
+  /** COMMAND_FLAG.FOR_MEMORY is set. Only `mustNotGrow` gives it a meaning. */
+  isForMemory = false;
   /** All commands so far that write have the flag FREES. */
   onlyFrees = false;
   commandsLeft = 0;

@@ -12,15 +12,7 @@ import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { ResultLane } from '../../results.ts';
-import {
-  ALL_DATABASES,
-  CONDITION,
-  isWriting,
-  TX,
-  TX_FLAG,
-  TX_WORK_BYTES_MAX,
-  usesKey,
-} from '../../transaction.ts';
+import { ALL_DATABASES, CONDITION, isWriting, TX, TX_FLAG, usesKey } from '../../transaction.ts';
 import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { hasCapability } from '../databases.ts';
@@ -131,7 +123,7 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
   else if (progress.mustNotGrow && needsDiskSpace(draft))
-    lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
+    lane.push(progress.isForMemory ? STATUS.MEMORY_FULL : STATUS.DISK_FULL, 0, NONE, 0, 0);
   else if (exceedsQuota(state, draft)) {
     noteRefusal(state, state.quotaRefusals.keys, draft.addedBytes);
     lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
@@ -167,7 +159,7 @@ export function runSteps(context: TxContext): number {
     budget.spent += WORK.KEY + rows.used - used;
     if (progress.isInStep) return RUN.PAUSED;
     draft.notifier?.endStep(command);
-    if (rows.isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
+    if (rows.isTooLarge || draft.workBytes > draft.workBytesMax) return RUN.TOO_LARGE;
     if (command.flags === TX_FLAG.REQUIRED && rows.status > STATUS.SKIPPED) return RUN.FAILED;
   }
   return RUN.DONE;
@@ -207,7 +199,7 @@ function runStep(context: TxContext): boolean {
 /** A copy that exceeds the limit on work ends here, and so does its request. */
 function continueCopy(context: TxContext): boolean {
   const isDone = context.listing!.next().done === true;
-  if (isDone || context.draft.workBytes > TX_WORK_BYTES_MAX) context.listing = null;
+  if (isDone || context.draft.workBytes > context.draft.workBytesMax) context.listing = null;
   return context.listing === null;
 }
 

@@ -15,7 +15,7 @@ import { SKIPPED_TEXT } from '../../commands/replies.ts';
 import { RESULT_FLAG, RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
-import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { RECORD_SLACK_BYTES } from '../quota/margins.ts';
 import type { StoreState } from '../state.ts';
@@ -104,6 +104,7 @@ export function beginWords(
   progress.begin(true);
   progress.isRead = isRead;
   progress.mustNotGrow = (flags & COMMAND_FLAG.NO_GROWTH) !== 0;
+  progress.isForMemory = (flags & COMMAND_FLAG.FOR_MEMORY) !== 0;
   context.draft.isAfterPop = (flags & COMMAND_FLAG.AFTER_POP) !== 0;
   if ((flags & COMMAND_FLAG.RECORDS_JOB) !== 0)
     context.draft.recordBytesMax = 2 * valueBytes + RECORD_SLACK_BYTES;
@@ -237,7 +238,9 @@ function runCommands(context: TxContext): number {
 /** False: the request has become too large. */
 export function endCommand({ call, draft }: TxContext): boolean {
   draft.endCommand();
-  return call.out.arena.pendingBytes <= TX_RESULT_BYTES_MAX && draft.workBytes <= TX_WORK_BYTES_MAX;
+  return (
+    call.out.arena.pendingBytes <= TX_RESULT_BYTES_MAX && draft.workBytes <= draft.workBytesMax
+  );
 }
 
 /** Runs the next command, or prepares its steps and its reply. */

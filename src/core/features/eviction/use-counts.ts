@@ -72,6 +72,10 @@ export class UseCounts {
     this.#countKeys = countKeys;
   }
 
+  get bytes(): number {
+    return this.#shards.reduce((sum, cells) => sum + cells.byteLength, 0);
+  }
+
   setClock(seconds: number): void {
     if (this.#seconds < 0) this.#firstSecond = seconds;
     this.#seconds = seconds;

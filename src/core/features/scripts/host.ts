@@ -329,7 +329,7 @@ export class Host implements ScriptHost {
     const replyBytes = out.arena.used - out.arena.start - this.#outBefore;
     budget.spent += replyBytes;
     if (!this.fuel.mayBeLong && budget.isSpent) return RUN.OUT_OF_FUEL;
-    const isTooLarge = replyBytes > TX_RESULT_BYTES_MAX || draft.workBytes > TX_WORK_BYTES_MAX;
+    const isTooLarge = replyBytes > TX_RESULT_BYTES_MAX || draft.workBytes > draft.workBytesMax;
     const hasTooManyKeys = this.fuel.mayBeLong && draft.keyCount > DRAFT_KEYS_MAX;
     return isTooLarge || hasTooManyKeys ? RUN.TOO_LARGE : RUN.DONE;
   }

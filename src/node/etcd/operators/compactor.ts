@@ -6,11 +6,14 @@
  * 2. A round never passes the revision of the round before. So even with a retention of one revision,
  *    watchers and reads have the time between two rounds.
  * 3. The next round repeats a request that has failed.
+ * 4. The history cannot leave memory, which may end long before the quota. So its older half also goes
+ *    when it takes a quarter of the stores' memory, or a sixty-fourth while a member is short of memory.
  */
 
 import { KIND } from '../../../core/etcd/requests.ts';
 import { etcdOf, etcdShareOf } from '../../../core/features/etcd/share.ts';
 import { encodeMessage } from '../../../core/protocol/grpc/objects.ts';
+import { MEMORY, memoryLevelOf } from '../../storage/memory-room.ts';
 import { hasState } from '../readiness.ts';
 import { type EtcdNode, groupOf, storeOf } from '../state.ts';
 
@@ -38,11 +41,15 @@ export class Compactor {
     if (space === null || !space.isUsed) return;
     const { raft, store } = groupOf(node);
     const { etcdHistoryAgeMs: ageMs, etcdHistoryRevisions: count } = store.settings!.named;
-    const roundMs = ageMs === 0 ? ROUND_MS_MAX : Math.min(ageMs / SAMPLES, ROUND_MS_MAX);
+    const roundMs =
+      ageMs === 0 ? (count === 0 ? 0 : ROUND_MS_MAX) : Math.min(ageMs / SAMPLES, ROUND_MS_MAX);
     this.dueAt = now + Math.max(roundMs, ROUND_MS_MIN);
     const byAge = ageMs === 0 ? 0 : this.#sample({ time: now, revision: space.revision }, ageMs);
     const byCount = count === 0 ? 0 : space.revision - count;
-    const revision = Math.min(Math.max(byAge, byCount), this.#lastRevision);
+    const share = memoryLevelOf(node, groupOf(node)) >= MEMORY.SHORT ? 64 : 4;
+    const isLarge = space.historyBytes * share > node.space.memory.fullBytes;
+    const byMemory = isLarge ? Math.ceil((space.compacted + space.revision) / 2) : 0;
+    const revision = Math.min(Math.max(byAge, byCount, byMemory), this.#lastRevision);
     this.#lastRevision = space.revision;
     if (raft.leading === null || revision <= space.compacted || etcdShareOf(store).refusesWrites)
       return;

@@ -17,7 +17,6 @@ import { readRecord } from '../../../engine/table/record.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { RUN } from '../../../engine/transactions/progress.ts';
-import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { CATALOG } from '../../../types.ts';
 import { JSON_DOCUMENT } from '../../json/public.ts';
 import {
@@ -194,7 +193,7 @@ export class DraftSearch {
       if (search.isDue) yield;
       if (name === null) continue;
       const isOver =
-        pageBytes + update.heldBytes > TX_WORK_BYTES_MAX || update.work > REQUEST_WORK_MAX;
+        pageBytes + update.heldBytes > draft.workBytesMax || update.work > REQUEST_WORK_MAX;
       if (isOver) return false;
       for (const definition of covering(dropping, name, update))
         update.deleteName(definition, name);

@@ -1,0 +1,162 @@
+/** A cluster whose members run out of memory, and the quota that a new cluster takes from its disks. */
+import { describe, expect, test } from 'vitest';
+import { nodeId } from '../../../src/base/units.ts';
+import { quotaForDisk } from '../../../src/core/default-quota.ts';
+import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
+import { MEMORY } from '../../../src/node/storage/memory-room.ts';
+import { refusalsOf } from '../../../src/operator/health/refusals.ts';
+import { FAMILY } from '../../check/reference/scripts/family.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
+import { type Knobs, startScenario, startThree } from '../directed.ts';
+import type { ScriptedRedisClient } from '../redis-client.ts';
+import type { Scenario } from '../scenario.ts';
+
+const [MIB, GIB] = [2 ** 20, 2 ** 30];
+const FULL_BYTES = 2 * MIB;
+/** Values of this size never leave memory. */
+const VALUE = 'v'.repeat(200);
+const REFUSED = /^-OOM MEMORY_FULL /;
+const OK = '+OK\r\n';
+
+const keysOf = (batch: number): string[] =>
+  Array.from({ length: 50 }, (_, at) => `k${batch}:${at}`);
+
+function restartWith(scenario: Scenario, id: number, knobs: Omit<Knobs, 'settings'>): void {
+  scenario.cluster.ownKnobs.set(nodeId(id), knobs);
+  scenario.powerOff(id);
+  scenario.start(id);
+  scenario.converge();
+}
+
+/** Writes until the first error, and returns that. */
+function flood(scenario: Scenario, client: ScriptedRedisClient, batchesMax = 400): string | null {
+  for (let batch = 0; batch < batchesMax; batch++) {
+    const [reply] = client.ask(['MSET', ...keysOf(batch).flatMap((key) => [key, VALUE])]);
+    if (reply !== OK) return reply!;
+    scenario.pass(20);
+  }
+  return null;
+}
+
+/** Only the follower `one` has little memory. The client is at the other follower. */
+function startSmall(knobs: Knobs = {}) {
+  const three = startThree(knobs);
+  restartWith(three.scenario, three.one, { fullMemoryBytes: FULL_BYTES });
+  return { ...three, client: three.connect(three.other) };
+}
+
+describe.each([7, 8])('at feature level %d', (featureLevel) => {
+  test('one full member stops growth, while reads, pops and deletes go on and end that', () => {
+    const { scenario, leader, one, other, client } = startSmall({ settings: { featureLevel } });
+    client.ask('RPUSH queue a b c');
+    expect(flood(scenario, client)).toMatch(REFUSED);
+    const { memory } = scenario.state(one).space;
+    expect(memory.usedBytes).toBeGreaterThan(FULL_BYTES);
+    expect(memory.usedBytes).toBeLessThan(1.1 * FULL_BYTES);
+    expect(refusalsOf(scenario.state(other))[0]!.text).toContain(`memory of node ${one} is full`);
+    const adding = ['EVAL', FAMILY.call.source, '1', 'new', 'SET', 'new', 'v'];
+    const replies = client.ask(
+      'STRLEN k0:0',
+      'LPOP queue',
+      'BLMOVE queue taken LEFT LEFT 1',
+      adding,
+    );
+    expect(replies.slice(0, 3)).toEqual([':200\r\n', '$1\r\na\r\n', '$1\r\nb\r\n']);
+    // Level 7 has only the status of a full disk for a script that would grow.
+    expect(replies[3]).toMatch(featureLevel === 8 ? REFUSED : /^-MISCONF DISK_FULL /);
+    expect(client.ask(['SET', 'k0:0', VALUE, 'XX'])[0]).toMatch(featureLevel === 8 ? OK : REFUSED);
+
+    scenario.powerOff(leader);
+    scenario.start(leader);
+    scenario.converge();
+    scenario.pass(1000);
+    expect(client.ask('SET new v')[0]).toMatch(REFUSED);
+
+    for (let batch = 0; batch < 20; batch++) client.ask(['DEL', ...keysOf(batch)]);
+    scenario.pass(300);
+    expect(client.ask('SET new v')).toEqual([OK]);
+    scenario.finish();
+  });
+});
+
+test('a worker records the job that it has popped, but a producer is refused', () => {
+  const { scenario, one, client, connect } = startSmall();
+  const job = JSON.stringify({ id: '6f1c2a7e-93b4-4d58-a0c1-5e7f8b9d2c34' });
+  client.ask(['RPUSH', 'celery', job, job]);
+  expect(flood(scenario, client)).toMatch(REFUSED);
+  const worker = connect(one);
+  worker.ask('BRPOP celery 1');
+  const record = worker.ask(
+    'MULTI',
+    'ZADD unacked_index 1 tag',
+    ['HSET', 'unacked', 'tag', job],
+    'EXEC',
+  );
+  expect(record.at(-1)).toBe('*2\r\n:1\r\n:1\r\n');
+  expect(worker.ask('HSET heartbeats worker 1')).toEqual([':1\r\n']);
+  expect(worker.ask('LPUSH celery next')[0]).toMatch(REFUSED);
+  scenario.finish();
+});
+
+test('a full member that has stopped holds up no write', () => {
+  const { scenario, one, client } = startSmall();
+  expect(flood(scenario, client)).toMatch(REFUSED);
+  scenario.powerOff(one);
+  scenario.pass(2500);
+  expect(client.ask('SET new v')).toEqual([OK]);
+  scenario.finish();
+});
+
+test('a node whose machine runs out of memory is full at its present size, until there is room', () => {
+  const { scenario, leader, one, connect } = startThree({ fullMemoryBytes: FULL_BYTES });
+  const client = connect(leader);
+  let spareBytes = 100 * MIB;
+  const { ports, space } = scenario.state(one);
+  Object.assign(ports, { spareMemory: () => spareBytes });
+  scenario.pass(500);
+  expect(space.memory.fullBytes).toBe(FULL_BYTES);
+  expect(flood(scenario, client)).toMatch(REFUSED);
+  expect(space.memory.usedBytes).toBeLessThan(FULL_BYTES / 2);
+  expect(refusalsOf(scenario.state(one))[0]!.text).toContain('other processes');
+  spareBytes = 2 * GIB;
+  scenario.pass(300);
+  expect([client.ask('SET new v'), space.memory.level]).toEqual([[OK], MEMORY.AMPLE]);
+});
+
+describe('request-memory', () => {
+  const limitOf = (scenario: Scenario, id: number): number =>
+    scenario.state(id).groups[0]!.store.settings!.named.requestMemoryBytes;
+
+  test('follows the smallest member down, and only from level 8 on', () => {
+    const { scenario, leader, one } = startThree({ settings: { featureLevel: 7 } });
+    restartWith(scenario, one, { requestMemoryBytes: 128 * MIB });
+    scenario.pass(1500);
+    expect(limitOf(scenario, leader)).toBe(DEFAULT_SETTINGS.named.requestMemoryBytes);
+    scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 8 })]);
+    scenario.until(() => [1, 2, 3].every((id) => limitOf(scenario, id) === 128 * MIB));
+    scenario.finish();
+  });
+});
+
+test.each([
+  [8, quotaForDisk(20 * GIB, 1)],
+  [7, GIB],
+])(
+  'at level %d, a new cluster on disks of 90, 20 and 50 GiB has a quota of %d',
+  (featureLevel, quota) => {
+    const settings = { featureLevel, quotaBytes: GIB };
+    const scenario = startScenario(3, { takesQuotaFromDisks: true, settings }, { clients: 0 });
+    for (const id of [1, 2, 3]) {
+      scenario.powerOff(id);
+      scenario.world.disk(nodeId(id)).options.knobs.capacityBytes = 100 * GIB;
+    }
+    // A simulated disk reports its free space late.
+    scenario.pass(2000);
+    for (const [at, gib] of [90, 20, 50].entries()) scenario.leaveFree(at + 1, gib * GIB);
+    scenario.pass(2000);
+    for (const id of [1, 2, 3]) scenario.start(id);
+    scenario.request((client) => client.put('k', 'v'));
+    scenario.converge();
+    expect(scenario.state(3).groups[0]!.store.settings!.quotaBytes).toBe(quota);
+  },
+);

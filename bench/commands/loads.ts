@@ -30,7 +30,8 @@ const LEFT_OUT: readonly (readonly [RegExp, string])[] = [
   [/^(quit|reset|auth|hello|client\|(reply|tracking|caching)|changes\|.*)$/, 'It ends or changes the connection.'],
   [/^(exec|discard|unwatch|[ps]?unsubscribe)$/, 'It is part of the load of the command that it ends.'],
   [/^(flushdb|flushall|swapdb|script\|(flush|kill)|function\|(load|delete|flush|restore|kill))$/, 'Operators send it once.'],
-  [/^ft\.(create|alter|dropindex|alias.*|cursor\|.*)$/, 'It changes an index, or needs an open cursor.'],
+  [/^ft\.(create|alter|dropindex|alias.*|synupdate|cursor\|.*)$/, 'It changes an index, or needs an open cursor.'],
+  [/^ft\.hybrid$/, 'It needs an index with vectors.'],
   [/^(cluster|sentinel|readonly$|readwrite$|waitaof$|member\|)/, 'Its reply describes a cluster, which one Valkey is not.'],
   [/^object\|(freq|idletime)$/, 'It needs a policy of eviction.'],
 ];

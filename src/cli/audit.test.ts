@@ -83,6 +83,9 @@ idle.http.on('connection', (socket) => socket.destroy());
 afterAll(() => closeListeners(idle));
 const LEARNER = `${HOST}:${port}`;
 
+const INDEX = 'FT.CREATE i PREFIX 1 a* SCHEMA t TAG'.split(' ');
+const DROP = 'FT.DROPINDEX i DD PREFIX a*';
+
 // biome-ignore format: a table
 const DOORS: readonly (readonly [door: string, change: string, act: () => Promise<unknown>])[] = [
   ["Redis' protocol", 'FLUSHALL', () => resp(['FLUSHALL', 'ASYNC'])],
@@ -97,6 +100,8 @@ const DOORS: readonly (readonly [door: string, change: string, act: () => Promis
   ["a library's password", 'ACL SETUSER bob #(redacted)', () => client.call(['ACL', 'SETUSER', 'bob', '>secret'])],
   ['the console', 'FLUSHALL', () => http('POST console', 'admin', 'FLUSHALL')],
   ['delete by pattern', 'DELETE "a *"', () => http('POST delete-matching?pattern=a%20*')],
+  ['FT.DROPINDEX', DROP, () => resp(INDEX, ['FT.DROPINDEX', 'i', 'DD'])],
+  ['FT.DROPINDEX in a script', DROP, () => resp(INDEX, ['EVAL', "return redis.call('FT.DROPINDEX', 'i', 'DD')", '0'])],
   ['kv user', 'ACL DELUSER bob', () => kv('user remove bob')],
   ['kv config', 'SET quota 1073741824', () => kv('config set quota 1GiB', '--http')],
   ['MEMBER', `MEMBER ADD 9 ${LEARNER} LEARNER`, () => client.call(['MEMBER', 'ADD', 9, LEARNER, 'LEARNER'])],
@@ -149,6 +154,13 @@ test('a delete by pattern counts, goes in steps with one record, and has the rig
   // A cursor that the node has not handed out for this deletion needs a record too.
   await http('POST delete-matching?pattern=other&cursor=1');
   expect((await trail('count=1')).entries).toMatchObject([{ change: 'DELETE other' }]);
+});
+
+test('the undo of FT.DROPINDEX DD restores the keys with its prefix, and a drop without DD has no record', async () => {
+  await resp(INDEX, ['FT.DROPINDEX', 'i', 'DD'], INDEX.with(1, 'j'), ['FT.DROPINDEX', 'j']);
+  const [entry] = (await trail('count=1')).entries;
+  expect(entry!.change).toBe(DROP);
+  expect(entry!.undo).toContain("--match 'a\\**'");
 });
 
 test('only an admin reads the trail or adds a note', async () => {

@@ -15,6 +15,7 @@ const LINES = [
     'g TAG SEPARATOR ; SORTABLE n NUMERIC SORTABLE v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 8 INDEXMISSING',
   'FT.CREATE docs ON JSON STOPWORDS 0 SCHEMA $.g AS g TAG $.p GEO',
   'FT.ALIASADD shelf books',
+  'FT.SYNUPDATE books sand dune hill',
   'HSET book:1 t dune',
 ];
 
@@ -35,9 +36,8 @@ test.each(['all.jsonl', 'redis://'])(
       expect(await kv(target, `import ${path}`)).toMatchObject({ exit: 0, listed: '' });
       expect(await target.run('FT._DEFINITIONS')).toEqual(await source.run('FT._DEFINITIONS'));
     }
-    expect(await target.run('FT.SEARCH shelf dune')).toEqual(
-      await source.run('FT.SEARCH shelf dune'),
-    );
+    const found = (await target.run('FT.SEARCH shelf hill')) as Map<string, unknown>;
+    expect(found.get('total_results')).toBe(1);
     await target.run('FT.ALTER docs SCHEMA ADD $.n NUMERIC');
     const listed = 'docs\tsearch index\tthe cluster has another one of this name\n';
     expect(await kv(target, `import ${path}`)).toMatchObject({ exit: 1, listed });
@@ -48,9 +48,11 @@ test('an RDB export lists what it lacks, and a file can hold no other command', 
   const node = await LoneNode.boot();
   await node.run(...LINES);
   const { exit, listed } = await kv(node, 'export all.rdb');
-  expect([exit, listed.match(/^\w+/gm)]).toEqual([1, ['books', 'docs', 'shelf']]);
+  expect([exit, listed.match(/^\w+/gm)]).toEqual([1, ['books', 'docs', 'shelf', 'books']]);
   writeFileSync(join(node.directory, 'bad.jsonl'), '{"search":["FLUSHALL"]}\n');
-  expect((await kv(node, 'import bad.jsonl')).said).toMatch(/line 1.*neither FT.CREATE nor/);
+  expect((await kv(node, 'import bad.jsonl')).said).toMatch(
+    /line 1.*not FT.CREATE, FT.ALIASADD or/,
+  );
 });
 
 test('the definitions that FT.INFO gives mean the same as the original ones', async () => {
@@ -202,12 +204,13 @@ test.each([1, 3])("Redis' internal commands are replayed into %d groups", async 
     ]),
     ...['MULTI', 'FT._ALTERIFNX {a}i SCHEMA ADD n NUMERIC', '_FT._ALIASADDIFNX {a}x {a}i', 'EXEC'],
     ...['ft.aliasadd {a}y {a}i', 'FT._ALIASDELIFX {a}y', 'FT._ALIASDELIFX {a}unlisted'],
-    ...['FT._DROPINDEXIFX {b}i _FORCEKEEPDOCS', 'FT.DROPINDEX {c}i DD'],
+    ...['FT._DROPINDEXIFX {b}i _FORCEKEEPDOCS', 'FT.DROPINDEX {c}i DD', '_FT.SYNUPDATE {a}i g b a'],
   );
   expect(replayed).toMatchObject({ exit: 0 });
   expect(await node.run('FT._DEFINITIONS')).toEqual([
     'FT.CREATE {a}i PREFIX 1 {a}: SCHEMA t TAG n NUMERIC'.split(' '),
     ['FT.ALIASADD', '{a}x', '{a}i'],
+    ['FT.SYNUPDATE', '{a}i', 'g', 'a', 'b'],
   ]);
   expect([await node.run('EXISTS {b}:1'), await node.run('EXISTS {c}:1')]).toEqual([1, 0]);
 });

@@ -88,3 +88,21 @@ test.each([1, 3])(
     );
   },
 );
+
+test('a restore and an undo bring back synonyms, but add none to another index of the same name', async () => {
+  const [node, empty] = [await LoneNode.boot(), await LoneNode.boot()];
+  await node.run(...LINES, 'FT.SYNUPDATE books colors red pink');
+  const [plan, dump] = [await node.backUp(), await node.run('FT.SYNDUMP books')];
+  expect(await empty.restore(plan)).toMatchObject({ searchIndexes: 2, undeclared: 0 });
+  expect(await empty.run('FT.SYNDUMP books')).toEqual(dump);
+  async function undoAfter(...lines: string[]): Promise<unknown> {
+    await node.run('FLUSHALL', ...lines);
+    const [progress, target] = [new Transcript(), new Target(node.client)];
+    const choices = { database: null, overwrites: false, isDryRun: false, move: null };
+    await restoreMatching({ plan, progress, target, pattern: Buffer.from('*'), ...choices });
+    return node.run('FT.SYNDUMP books');
+  }
+  expect(await undoAfter()).toEqual(dump);
+  expect(await undoAfter(LINES[0]!)).toEqual(dump);
+  expect(await undoAfter('FT.CREATE books SCHEMA other TEXT')).toEqual(new Map());
+});

@@ -41,6 +41,19 @@ test.each([
   expect(await differences()).toEqual([expect.stringMatching(/^{d}i\tmissing.*search indexes$/)]);
 });
 
+test('a standby follows synonyms that grow, and those of an index that was declared again', async () => {
+  const { source, target, follow, differences, miss } = await start(1, 3);
+  await source.run(create('a'), 'FT.SYNUPDATE {a}i g car auto');
+  await follow();
+  await source.run('FT.SYNUPDATE {a}i g wagon', 'FT.SYNUPDATE {a}i h hat');
+  expect(await differences()).toEqual([]);
+  expect(await target.run('FT.SYNDUMP {a}i')).toHaveLength(4);
+  await miss(() => source.run('FT.DROPINDEX {a}i', create('a'), 'FT.SYNUPDATE {a}i g car'));
+  await follow();
+  expect(await differences()).toEqual([]);
+  expect(await target.run('FT.SYNDUMP {a}i')).toEqual(new Map([['car', ['g']]]));
+});
+
 test('a standby stops at an index that would span its groups, and names it', async () => {
   const { source, target, follow } = await start(await LoneNode.boot(), 3);
   await source.run('FT.CREATE books PREFIX 1 book: SCHEMA t TAG');

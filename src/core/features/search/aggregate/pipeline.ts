@@ -35,9 +35,11 @@ export class Pipeline {
   constructor(
     origin: Origin,
     steps: readonly Step[],
-    { parameters, profile }: QueryOptions,
+    { parameters, profile, returnsAllMatches }: QueryOptions,
     meter: AggregateMeter,
   ) {
+    if (returnsAllMatches && origin.isJson)
+      refuse('ERR In an index of JSON, only FT.SEARCH takes dialects 3 and 4. Use DIALECT 2.');
     this.#origin = origin;
     this.#scope = { parameters, meter };
     this.total = origin.count;

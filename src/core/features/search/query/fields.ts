@@ -138,6 +138,23 @@ export class DocumentFields {
     }
   }
 
+  /** Returns a JSON array of all matches of the path. */
+  *allMatches(path: JsonPath): Job<Value> {
+    const { meter } = this.#search;
+    this.#tree ??= yield* treeOf(spanOf(this.source.json()), meter);
+    const texts: string[] = [];
+    let bytes = 0;
+    for (const node of yield* select(this.#tree, path.steps)) {
+      const text = this.#tree.text(node);
+      bytes += text.bytes;
+      meter.hold(text.bytes);
+      texts.push(latin1(viewOf(text)));
+      if (meter.isDueAfter(1 + (text.bytes >>> 3))) yield;
+    }
+    meter.hold(-bytes);
+    return bytes === 0 ? MISSING : { kind: 'text', text: spanOfText(`[${texts.join(',')}]`) };
+  }
+
   *#firstMatch(path: JsonPath): Job<Value> {
     if (path.steps.length === 0) return { kind: 'text', text: spanOf(this.source.json()) };
     this.#tree ??= yield* treeOf(spanOf(this.source.json()), this.#search.meter);

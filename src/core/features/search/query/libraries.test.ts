@@ -37,3 +37,12 @@ test.each(['AVG 1 @price', 'MIN 1 @price', 'MAX 1 @price', 'QUANTILE 2 @price 0.
     expect(old.run(command)).toEqual([1, ['tags', null, 'x', null, 'y', null]]);
   },
 );
+
+test('dialect 3 returns all matches of a path, and is dialect 2 for hashes', () => {
+  session.run('FT.CREATE j ON JSON SCHEMA $.l[*] AS l TAG', 'JSON.SET k $ {"l":["x","y"]}');
+  const search = (options: string) => session.run(`FT.SEARCH j @l:{y} ${options}DIALECT 3`);
+  expect(search('RETURN 2 l $.none ')).toEqual([1, 'k', ['l', '["x","y"]']]);
+  expect(search('')).toEqual([1, 'k', ['$', '[{"l":["x","y"]}]']]);
+  expect(session.run('FT.AGGREGATE j * DIALECT 3')).toContain('Use DIALECT 2');
+  expect(session.search('red hat | blue', 'DIALECT 4')).toEqual(session.search('red hat | blue'));
+});

@@ -1,6 +1,7 @@
 /** The options that FT.SEARCH and FT.AGGREGATE share. They decide which documents match, and their scores. */
 
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import type { Synonyms } from '../definitions/catalog.ts';
 import { FORMAT, formatAt } from '../definitions/definition.ts';
@@ -14,6 +15,8 @@ import type { Clause } from './syntax.ts';
 export class QueryOptions {
   readonly parameters = new Map<string, Uint8Array>();
   dialect: Dialect = 1;
+  /** Dialects 3 and 4 have the syntax of 2, and return a path as a JSON array of all its matches. */
+  returnsAllMatches = false;
   scorer: ScorerName = 'BM25STD';
   tanhFactor = 4;
   /** The language in which the query's words are stemmed. Null: that of the index. */
@@ -113,8 +116,10 @@ function readParameters(reader: OptionReader, { parameters }: QueryOptions): voi
   }
 }
 
-function readDialect(reader: OptionReader): Dialect {
+function readDialect(reader: OptionReader, options: QueryOptions): Dialect {
   const dialect = reader.integer(1);
+  options.returnsAllMatches = options.level >= SINCE.fullerSearch && [3, 4].includes(dialect);
+  if (options.returnsAllMatches) return 2;
   if (dialect === 1 || dialect === 2) return dialect;
   refuse(`${unsupported(`DIALECT ${dialect}`)}. Use DIALECT 2.`);
 }
@@ -138,7 +143,7 @@ function readLanguage(reader: OptionReader, level: number): Language {
 /** False: no shared option comes next. */
 export function takeQueryOption(reader: OptionReader, options: QueryOptions): boolean {
   if (reader.take('PARAMS')) readParameters(reader, options);
-  else if (reader.take('DIALECT')) options.dialect = readDialect(reader);
+  else if (reader.take('DIALECT')) options.dialect = readDialect(reader, options);
   else if (reader.take('SCORER')) options.scorer = readScorer(reader);
   else if (reader.take('BM25STD_TANH_FACTOR')) options.tanhFactor = reader.integer(1);
   else if (reader.take('VERBATIM')) options.isVerbatim = true;

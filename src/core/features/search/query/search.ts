@@ -119,10 +119,11 @@ class ResultWriter {
     const out = this.#out;
     let count = 0;
     for (const [name, field] of this.#fields) {
-      const value = yield* content.value(field);
+      const attribute = this.#excerpts?.attributeOf(field.attribute, null);
+      const isList = this.#request.query.returnsAllMatches && field.kind === 'json' && !attribute;
+      const value = yield* isList ? content.allMatches(field.path) : content.value(field);
       if (value.kind === 'missing') continue;
       out.string(name);
-      const attribute = this.#excerpts?.attributeOf(field.attribute, null);
       if (attribute && 'text' in value) yield* this.#excerpt(document, attribute, value.text);
       else if ('text' in value) out.span(value.text);
       else out.null();
@@ -136,7 +137,7 @@ class ResultWriter {
     const { index, meter } = this.#search;
     if (index.definition.keyType === 'JSON') {
       out.string('$');
-      out.span(spanOf(source.json()));
+      out[this.#request.query.returnsAllMatches ? 'bracketed' : 'span'](spanOf(source.json()));
       return 1;
     }
     let count = 0;

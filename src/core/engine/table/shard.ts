@@ -34,7 +34,8 @@ const LOAD_DENOMINATOR = 16;
 
 /** Shards per table. The top six bits of the hash select one. */
 export const SHARDS = 64;
-export const shardOf = (high: number): number => high >>> 26;
+export const SHARD_SHIFT = 26;
+export const shardOf = (high: number): number => high >>> SHARD_SHIFT;
 
 export class Shard {
   /** Pairs of upper hash half and record address. */

@@ -38,7 +38,7 @@ import {
   recordKeyBytes,
 } from './record.ts';
 import { RecordShare } from './record-share.ts';
-import { SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
+import { SHARD_SHIFT, SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
 import type { Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
@@ -343,7 +343,7 @@ export class Table {
 
   /** Adds a record to the digest of the shard that `hashHigh` selects, or subtracts it. */
   #changeDigest(address: number, sign: 1 | -1): void {
-    const at = 2 * shardOf(this.hashHigh);
+    const at = 2 * (this.hashHigh >>> SHARD_SHIFT);
     const { signedLow, signedHigh } = this.elementOf(address);
     this.#digests[at]! += Math.imul(sign, signedLow);
     this.#digests[at + 1]! += Math.imul(sign, signedHigh);

@@ -104,6 +104,7 @@ const CLUSTER = {
   'hashes-found': "A client's search found hashes.",
   'documents-found': "A client's search found JSON documents.",
   'nearest-found': "A client's search returned the distances of the nearest vectors.",
+  'search-outlasted-write': 'A search went on at its moment after its index had changed.',
   'rows-aggregated': "A client's aggregation returned groups.",
   'collection-written': 'A client added to a hash, a list, a set, a sorted set or a stream.',
   'element-awaited': 'A blocking command got an element.',

@@ -7,6 +7,7 @@ import { NOBODY } from '../../../src/base/units.ts';
 import { earliestDeadline } from '../../../src/core/engine/databases.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
 import { indexesOf } from '../../../src/core/features/ranges/key-indexes.ts';
+import { searchOf } from '../../../src/core/features/search/index/search-indexes.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
 import {
@@ -111,6 +112,8 @@ export function observeGroup(group: Group, seen: GroupSeen, context: ProbeContex
   observeLog(raft, seen, context);
   observeConfiguration(group, seen, context);
   observeState(group, seen, context);
+  for (const { moment } of searchOf(group.store).postponed.kept)
+    context.probes.sometimes('search-outlasted-write', moment.changed.size > 0);
 }
 
 function changedRole(group: Group, seen: GroupSeen, context: ProbeContext): void {

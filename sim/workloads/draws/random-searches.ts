@@ -75,6 +75,10 @@ const KEY_CHANGES = TEMPLATES.filter((it) => !it.startsWith('FT.'));
 export const drawKeyChange = (stream: Stream): string[] =>
   drawWords(stream, stream.pick(KEY_CHANGES));
 
+/** Two commands that write a whole document of each index. */
+export const drawDocuments = (stream: Stream): string[][] =>
+  [WRITE_HASH, WRITE_JSON].map((template) => drawWords(stream, template));
+
 const ALIASING = ['FT.ALIASADD {a}alias <name>', 'FT.ALIASDEL {a}alias', 'FT.ALIASDEL <index>'];
 
 /** Mostly a change of keys. Now and then it changes an index or an alias, or lists tags. */

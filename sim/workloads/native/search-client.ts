@@ -4,6 +4,7 @@
  * transaction-results.ts compares each reply with the reference's scan of the keys. Those keys and their
  * indexes also change through entries/search-indexes.ts and other workloads. The client retries nothing.
  */
+import type { NodeId } from '../../../src/base/units.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { newRequestView } from '../../../src/core/protocol/client.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
@@ -20,6 +21,7 @@ import { type Attempt, Pipeline } from './pipeline.ts';
 
 const SEARCH_EVENT = eventKind('search-client');
 const INTERVAL_MS = 80;
+const READING_MS = 5;
 const PAUSE_MS = 250;
 /** It counts only answered calls. */
 const CALLS_MAX = 60;
@@ -36,6 +38,7 @@ export class SearchClient {
   #lacksIndex = true;
   #isRefused = false;
   #isOver = false;
+  #onlyReads = false;
 
   constructor(scenario: Scenario, name: string) {
     this.#scenario = scenario;
@@ -55,6 +58,12 @@ export class SearchClient {
     });
   }
 
+  /** For a scenario that writes by itself: it sends only lone queries, and often. */
+  startReading(node: NodeId): void {
+    this.#onlyReads = true;
+    this.#connect([node]);
+  }
+
   end(): void {
     this.#isOver = true;
     this.#disconnect();
@@ -71,11 +80,11 @@ export class SearchClient {
     scenario.until(() => hasConverged(scenario.cluster, scenario.reachable));
   }
 
-  #connect(): void {
-    const { cluster, reachable: nodes } = this.#scenario;
+  #connect(nodes: readonly NodeId[] = this.#scenario.reachable): void {
+    const { cluster } = this.#scenario;
     const options = { name: this.#name, cluster, nodes, mayFlush: false };
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
-    this.#pipeline.start(INTERVAL_MS);
+    this.#pipeline.start(this.#onlyReads ? READING_MS : INTERVAL_MS);
     this.#isRefused = false;
   }
 
@@ -86,7 +95,8 @@ export class SearchClient {
 
   #next(): Attempt {
     const { cluster } = this.#scenario;
-    const commands = drawSearchCall(this.#stream, this.#lacksIndex);
+    const drawn = drawSearchCall(this.#stream, this.#lacksIndex);
+    const commands = this.#onlyReads ? drawn.slice(-1) : drawn;
     // This option changes no result, and makes the payload unique.
     commands.at(-1)!.words.push('TIMEOUT', `${++this.#count}`);
     const value = encodeCommandList(commands);

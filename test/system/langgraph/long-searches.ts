@@ -14,7 +14,7 @@ import type { Fixture } from '../harness/fixture.ts';
 
 const DIMENSIONS = 2048;
 const VECTOR_WORK = vectorWork({ type: 'INT8', dimensions: DIMENSIONS, metric: 'L2' });
-/** An attempt measures for half of a turn's budget, so a search takes about four. */
+/** An attempt measures for an eighth of a turn's budget, so a search takes about sixteen. */
 const VECTORS = Math.ceil((2 * NODE_DEFAULTS.turnWorkMax) / VECTOR_WORK);
 const BATCH = 200;
 /** Each searcher ends so many searches before a kill, and as many after it. */

@@ -38,7 +38,7 @@ const DEFINITION_COMMANDS = commands('search', SINCE.search, [
   ['FT.INFO index', 2, READS_INDEX, NO_KEY, info,
     'Returns the definition of a search index, its size and the progress of its build', BY_INDEX],
   ['FT.TAGVALS index attribute', 3, READS_INDEX, NO_KEY, tagValues,
-    'Returns the different tags of an attribute', BY_INDEX],
+    'Returns the different tags of an attribute', { ...BY_INDEX, isPostponable: true }],
   ['FT._LIST', 1, READS | SPANS_KEYS, NO_KEY, listIndexes,
     'Returns the names of the search indexes', { ...OF_ALL_GROUPS, scope: 'index' }],
   ['FT._DEFINITIONS', 1, READS | SPANS_KEYS, NO_KEY, listDefinitions,

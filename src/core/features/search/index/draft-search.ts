@@ -120,10 +120,7 @@ export class DraftSearch {
     const overlay = new Overlay(this.#search, this.#draft, definition);
     if (!(yield* overlay.addUnbuilt(query))) return overlay.builtShare;
     yield* overlay.addChanges(query !== null);
-    if (moment !== null) {
-      moment.definition = definition;
-      moment.logTime = this.#draft.logTime;
-    }
+    if (moment !== null) moment.definition = definition;
     return new IndexReader(this.#search, this.#draft, overlay);
   }
 

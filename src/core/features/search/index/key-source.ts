@@ -53,6 +53,6 @@ export function sourceOf(draft: Draft, key: DraftKey, { keyType }: Definition, v
 /** Only database 0 has indexes. */
 export function findKey(draft: Draft, name: string): DraftKey {
   const key = draft.find(latin1Bytes(name), 0, name.length, 0);
-  momentOf(draft.store)?.restore(key, name);
+  momentOf(draft.store)?.restore(key, name, draft.logTime);
   return key;
 }

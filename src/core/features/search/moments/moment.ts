@@ -15,7 +15,7 @@ import type { KeySpace } from '../../../commands/key-space.ts';
 import { META_ID } from '../../../engine/collections/page.ts';
 import type { Pages } from '../../../engine/collections/page-table.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { recordRevision } from '../../../engine/table/record.ts';
+import { hasPassed, type RecordView, recordRevision } from '../../../engine/table/record.ts';
 import { storeOf } from '../../../engine/transactions/call.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import type { Definition } from '../definitions/definition.ts';
@@ -53,8 +53,6 @@ type ReadPages = Pick<Pages, 'addressOf' | 'pageAt' | 'blobAt' | 'sizeAt' | 'met
 export class Moment implements ReadPages {
   /** The index that the search has opened. Until it has, it walks the store's tables, so no write may run. */
   definition: Definition | null = null;
-  /** The time at which the search judges deadlines. */
-  logTime = 0;
   /** The definitions as they were. */
   space: DraftSearch | null = null;
   /** The documents that may have changed since. The node's copies of lengths and vectors do not hold for them. */
@@ -69,7 +67,7 @@ export class Moment implements ReadPages {
   /** No later entry had begun to change the store. */
   #index = 0;
   readonly #keptPages = new Map<number, Span>();
-  readonly #keptValues = new Map<string, Span>();
+  readonly #keptValues = new Map<string, { readonly value: Span; readonly deadline: number }>();
   readonly #kept = new Copies();
   readonly #readPages = new Map<number, Span>();
   readonly #read = new Copies();
@@ -108,11 +106,11 @@ export class Moment implements ReadPages {
     this.keptBytes += ENTRY_BYTES + pages.sizeAt(address);
   }
 
-  /** The key with this stored value is about to change or go. EMPTY: it had expired. */
-  keepValue(name: string, { source, at, bytes }: Span): void {
+  /** The key with this record is about to change or go. */
+  keepValue(name: string, { bytes, valueAt, valueBytes, deadline }: RecordView): void {
     if (this.#keptValues.has(name)) return;
-    this.#keptValues.set(name, this.#kept.add(source, at, bytes));
-    this.keptBytes += ENTRY_BYTES + name.length + bytes;
+    this.#keptValues.set(name, { value: this.#kept.add(bytes, valueAt, valueBytes), deadline });
+    this.keptBytes += ENTRY_BYTES + name.length + valueBytes;
   }
 
   noteDocument(document: number): void {
@@ -121,14 +119,14 @@ export class Moment implements ReadPages {
   }
 
   /** Gives a key that a draft has just found the value that it had. A search asks only for keys that were stored. */
-  restore(key: DraftKey, name: string): void {
+  restore(key: DraftKey, name: string, logTime: number): void {
     if (key.collection !== null) return;
     const kept = this.#keptValues.get(name);
-    if (kept?.bytes === 0) key.exists = false;
-    if (!kept?.bytes && !key.exists) return;
-    const { source, at, bytes } = kept ?? this.#read.add(key.value, key.valueAt, key.valueBytes);
+    if (kept !== undefined) key.exists = !hasPassed(kept.deadline, logTime);
+    if (!key.exists) return;
+    const { source, at, bytes } =
+      kept?.value ?? this.#read.add(key.value, key.valueAt, key.valueBytes);
     if (kept !== undefined) key.type = source[at]!;
-    key.exists = true;
     key.value = source;
     key.valueAt = at;
     key.valueBytes = bytes;

@@ -19,6 +19,7 @@ const QUERIES = [
   'FT.SEARCH h r*|gr* SCORER TFIDF WITHSCORES SORTBY n DESC',
   'FT.SEARCH h -green SORTBY text RETURN 2 n hits LIMIT 0 30',
   'FT.SEARCH j * LIMIT 0 30',
+  'FT.TAGVALS h words',
   'FT.SEARCH j red|green RETURN 2 $.text $.rest LIMIT 0 30',
   'FT.AGGREGATE h * LOAD * SORTBY 2 @__key ASC MAX 50',
   'FT.AGGREGATE j * LOAD 1 @text GROUPBY 1 @n REDUCE TOLIST 1 @text AS texts',
@@ -53,7 +54,7 @@ function start(featureLevel: number, preimageBytesMax = 2 ** 26) {
   };
   reply(
     replica,
-    'FT.CREATE h PREFIX 1 h SCHEMA text TEXT n NUMERIC',
+    'FT.CREATE h PREFIX 1 h SCHEMA text TEXT n NUMERIC text AS words TAG',
     'FT.CREATE j ON JSON PREFIX 1 j SCHEMA $.text AS text TEXT $.n AS n NUMERIC',
   );
   const fill = (): void => {

@@ -15,11 +15,10 @@
 import { equalBytes } from '../../../../base/bytes.ts';
 import { COMMAND_FLAG, type CommandView } from '../../../command.ts';
 import { latin1 } from '../../../commands/arguments.ts';
-import { EMPTY } from '../../../commands/collection.ts';
 import { type Events, renewHooks } from '../../../engine/hooks.ts';
 import type { Postponed } from '../../../engine/roles.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { hasPassed, readRecord } from '../../../engine/table/record.ts';
+import { readRecord } from '../../../engine/table/record.ts';
 import type { Table } from '../../../engine/table/table.ts';
 import type { ResultLane } from '../../../results.ts';
 import { STATUS } from '../../../types.ts';
@@ -168,12 +167,10 @@ export class PostponedReads implements Postponed {
     const { record } = this.#state.scratch;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
     if (!record.isTyped) return;
-    const value = { source: record.bytes, at: record.valueAt, bytes: record.valueBytes };
     for (const { moment } of this.kept) {
-      if (KEY_TYPES[moment.definition!.keyType] !== value.source[value.at]) continue;
+      if (KEY_TYPES[moment.definition!.keyType] !== record.bytes[record.valueAt]) continue;
       const name = nameIn(record.bytes, record);
-      if (!coversKey(moment.definition!, name)) continue;
-      moment.keepValue(name, hasPassed(record.deadline, moment.logTime) ? EMPTY : value);
+      if (coversKey(moment.definition!, name)) moment.keepValue(name, record);
     }
     this.#bound();
   }

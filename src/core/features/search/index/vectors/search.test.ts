@@ -11,6 +11,7 @@ import { encodeCommandList } from '../../../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../../../commands/result-reader.ts';
 import { logicalBytes } from '../../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../../types.ts';
+import { FORMAT } from '../../definitions/definition.ts';
 import { attempt } from '../../moments/testing/attempt.ts';
 import { ELEMENT_TYPES, type ElementType, packNumbers } from '../../vectors/elements.ts';
 import { searchOf } from '../search-indexes.ts';
@@ -189,6 +190,19 @@ test('an expired key takes no place among the nearest', () => {
   // One entry removes only some of them.
   replica.run([], replica.state.logTime + 100);
   expect(read(replica, nearest(2, [0, 0]))).toBe('near=1 far=4');
+});
+
+test('a postponed search leaves out many expired keys that are removed meanwhile', () => {
+  const replica = indexed();
+  expect(searchOf(replica.state).catalog.indexes[0]!.format).toBe(FORMAT.PACKED);
+  for (let n = 0; n < 600; n++) reply(replica, hset(`k${n}`, [0, 0]), ['PEXPIRE', `k${n}`, '10']);
+  reply(replica, hset('near', [1, 0]), hset('far', [9, 0]));
+  replica.run([], replica.state.logTime + 100);
+  let row = attempt(replica, within(4, [0, 0]), 1);
+  expect(row.status).toBe(STATUS.POSTPONED);
+  for (let n = 0; n < 2; n++) replica.run([]);
+  while (row.status === STATUS.POSTPONED) row = attempt(replica, [], 1);
+  expect(foundIn(row.value)).toBe('near=1');
 });
 
 test.each(ELEMENT_TYPES)('a JSON document is as near as its nearest vector of %s', (type) => {

@@ -57,7 +57,8 @@ const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 export const NODE_ORDER = [
   ...['charts', 'cluster', 'clients', 'metrics', 'raft-trace', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
-  ...['entries', 'repair', 'script-effects', 'snapshots', 'replicas', 'membership', 'placement'],
+  ...['entries', 'repair', 'script-effects', 'snapshots', 'values', 'replicas', 'membership'],
+  'placement',
   ...[
     'pubsub',
     'directory',

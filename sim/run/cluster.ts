@@ -55,6 +55,7 @@ import { Atlas } from '../faults/fault-atlas.ts';
 import { type NodeCopy, SetBacks } from '../faults/set-backs.ts';
 import type { CopyKind } from '../world/disk-file.ts';
 import type { Failure } from '../world/faults.ts';
+import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import { World } from '../world/world.ts';
 import type { Chronicle } from './chronicle.ts';
@@ -71,6 +72,8 @@ const DISK_BYTES_PER_TURN = 200;
 const DISK_CHECK_TURNS = 100;
 const LOG_PREFIX = 'wal-';
 const CHECKED_SEGMENT_BYTES_MAX = 1024 * 1024;
+/** A store takes 64 KiB for each size of record that it has. */
+const MEMORY_BUDGETS = [1, 1, 500_000, 1_000_000, 2_000_000, Number.MAX_SAFE_INTEGER];
 const RESTART_EVENT = eventKind('restart');
 
 export class Cluster {
@@ -121,6 +124,7 @@ export class Cluster {
   readonly #recoveries = new RecoverySchedule();
   /** Snapshots that were found on the disk of a running node. */
   readonly #proved = new WeakMap<Node, Set<string>>();
+  #budgets: Stream | null = null;
   #turns = 0;
   #nextDiskCheck = DISK_CHECK_TURNS;
 
@@ -134,7 +138,7 @@ export class Cluster {
       config: config.world,
       nodes,
       newDriver: (id, ports) => {
-        const knobs = { ...config.node, ...this.ownKnobs.get(id) };
+        const knobs = { ...config.node, ...this.#drawBudget(), ...this.ownKnobs.get(id) };
         const node: Node = new Node(
           { ...knobs, ...this.sites.start(id), id, server: 'sim', zone: zoneOf(config, id) },
           { ...ports, net: this.sites.around(id, ports.net, () => node.state) },
@@ -181,6 +185,13 @@ export class Cluster {
     peers.observe = (fate, { channel, source, bytes }) => {
       if (fate === 'sent' && channel === 'frame') this.#sent(source, bytes);
     };
+  }
+
+  /** A configured budget of 0 stands for one that differs between nodes, and between their starts. */
+  #drawBudget(): Partial<NodeKnobs> {
+    if (this.config.node.storeMemoryBytesMax !== 0) return {};
+    this.#budgets ??= this.world.streams.stream('memory-budgets');
+    return { storeMemoryBytesMax: this.#budgets.pick(MEMORY_BUDGETS) };
   }
 
   /** The running node, or null while its process is down. */
@@ -316,6 +327,11 @@ export class Cluster {
   #afterTurn(id: NodeId): void {
     const node = this.#nodes.get(id)!;
     this.#chronicle?.afterTurn(this.world.scheduler.nowUs(), id, node.state.groups);
+    // Its turn has ended in the middle of a command.
+    if (node.failure?.code === 'VALUE_DAMAGED') {
+      this.#stopped(id, node);
+      return;
+    }
     try {
       if (!this.#allowsDataLoss) this.#check(node);
       else for (const group of node.state.groups) raft.check(group.raft);
@@ -511,9 +527,12 @@ export class Cluster {
     const isUnrepairable =
       code === 'WAL_DAMAGED' && this.lost.size > 0 && this.atlas.mayHoldDamage(id);
     const isSetBack = code === 'STORE_SET_BACK' && this.setBacks.includes(node.state);
-    const isExplained = isMisread || isUnrepairable || isSetBack;
+    const { readErrorPpm, misdirectedReadPpm } = this.world.disk(id).options.knobs;
+    const mayMisread = readErrorPpm + misdirectedReadPpm > 0 || !this.isAtlasComplete;
+    const isLostValue = code === 'VALUE_DAMAGED' && (mayMisread || this.atlas.mayHoldDamage(id));
+    const isExplained = isLostValue || isMisread || isUnrepairable || isSetBack;
     if (code !== 'DISK_FAILED' && code !== 'DISK_FULL' && !isExplained) {
-      const checker = isDamage ? 'durable-quorum' : 'availability';
+      const checker = isDamage || code === 'VALUE_DAMAGED' ? 'durable-quorum' : 'availability';
       process.fail(new InvariantViolation(checker, `node ${id}: ${code} ${detail}`));
       return;
     }

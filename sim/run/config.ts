@@ -180,6 +180,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
 }
 
 /** Authors make commands longer, so the other seeds also have entries without them. */
+const VALUE_FILES_PERMILLE = 600;
 const TRAIL_PERMILLE = 300;
 const SET_BACK_PERMILLE = 250;
 const OPERATOR_PERMILLE = 280;
@@ -316,6 +317,20 @@ function drawEntryMemory(stream: Stream) {
 }
 
 /** The few scripts of a run would seldom be sampled at the default, and never fill a follower's memory. */
+/** In most seeds, values leave memory. Each start of a node then draws its own budget (cluster.ts). */
+export function withValueFiles(config: RunConfig, stream: Stream): RunConfig {
+  if (!stream.permille(VALUE_FILES_PERMILLE)) return config;
+  const node = {
+    ...config.node,
+    storeMemoryBytesMax: 0,
+    coldValueBytesMin: stream.pick([8, 8, 24, 64, NODE_DEFAULTS.coldValueBytesMin]),
+    valueFileBytes: stream.pick([16_384, 65_536, 262_144]),
+    valueBatchBytes: stream.pick([8_192, 32_768]),
+    valueSettleMs: stream.pick([100, 1_000]),
+  };
+  return { ...config, node };
+}
+
 function drawScriptEffects(stream: Stream) {
   const { effectsBytesMax } = NODE_DEFAULTS;
   return {

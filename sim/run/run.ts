@@ -55,7 +55,7 @@ import type { TraceRecorder } from '../world/trace.ts';
 import type { Chronicle } from './chronicle.ts';
 import { closeRun } from './closing.ts';
 import type { Cluster, RaftTraceSink } from './cluster.ts';
-import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
+import { drawRunConfig, type RunConfig, type RunOverrides, withValueFiles } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { hasConverged } from './liveness.ts';
 import { hasAllStores, isRing, mayWipe, newestLeader } from './membership.ts';
@@ -102,7 +102,9 @@ export const NO_OVERRIDES: RunOverrides = {
 };
 
 export function runSeed(seed: string, options: RunOptions): RunResult {
-  const config = drawRunConfig(new Streams(seed), options.overrides);
+  const streams = new Streams(seed);
+  const drawn = drawRunConfig(streams, options.overrides);
+  const config = withValueFiles(drawn, streams.stream('value-files'));
   return new Run(seed, config, options).run();
 }
 

@@ -120,6 +120,19 @@ export class SimulatedDisk implements DiskPort, BlockingDiskPort {
     return completion.code;
   }
 
+  /** A blocking read of a value file. It takes no time. With `mayFail`, it has the faults of any other read. */
+  readNow(file: string, offset: number, into: Uint8Array, mayFail: boolean): boolean {
+    if (!mayFail) {
+      const found = this.find(file)?.read(offset, into.length, false) ?? null;
+      if (found !== null) into.set(found);
+      return found?.length === into.length;
+    }
+    const operation = { kind: 'read', file, offset, length: into.length, fresh: false } as const;
+    const { code, bytes } = this.effects.perform(this.effects.open(operation));
+    into.set(bytes);
+    return code === 'OK' && bytes.length === into.length;
+  }
+
   lastSyncMicros(): number {
     return this.syncMicros;
   }

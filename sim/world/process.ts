@@ -69,6 +69,8 @@ export class SimulatedProcess {
   /** Counts starts and stops. Events from an older epoch are ignored. */
   private epoch = 0;
   private incarnations = 0;
+  /** Checkers read cold values too, but only between turns. */
+  private isInTurn = false;
   private isTurnPlanned = false;
   private wakeAtUs = NEVER as number;
   /** The driver's last reported deadline, on its own clock. */
@@ -311,7 +313,12 @@ export class SimulatedProcess {
     const nowMs = clock.monotonicMs();
     const wallMs = clock.wallMs();
     this.onTurn?.(nowMs, wallMs);
-    this.driver?.turn(nowMs, wallMs);
+    this.isInTurn = true;
+    try {
+      this.driver?.turn(nowMs, wallMs);
+    } finally {
+      this.isInTurn = false;
+    }
   }
 
   /** Schedules a turn for the node's deadline. */
@@ -406,6 +413,10 @@ export class SimulatedProcess {
         freeBytes: () => (isAlive() ? disk.freeBytes() : 0),
       },
       blockingDisk: knobs.syncsInTurn === true ? this.blockingDisk(isAlive) : null,
+      values: {
+        readNow: (file, offset, into) => disk.readNow(file, offset, into, this.isInTurn),
+        close() {},
+      },
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
       stemmers: snowball,
       scripts: SIMULATED_SCRIPTS,

@@ -11,7 +11,14 @@ import { Wyhash } from '../../src/base/hash.ts';
 import { millis, NEVER, type NodeId } from '../../src/base/units.ts';
 import { latin1 } from '../../src/core/commands/arguments.ts';
 import { UNIT_BYTES } from '../../src/core/engine/table/blocks.ts';
-import { newRecordView, type RecordView, readRecord } from '../../src/core/engine/table/record.ts';
+import {
+  HEAD_ONLY,
+  newRecordView,
+  type RecordView,
+  readRecord,
+  STUB,
+  valueStart,
+} from '../../src/core/engine/table/record.ts';
 import { FLAG } from '../../src/core/protocol/wire.ts';
 import { decodeConfirmFrame } from '../../src/node/direct/frames.ts';
 import type { ConfirmedCounts, Mandate } from '../../src/ports/mandate.ts';
@@ -426,7 +433,11 @@ function findRecord(table: ReadTable | null, key: Uint8Array): RecordView | null
   if (address === 0) return null;
   const record = newRecordView();
   const at = (address & (2 ** layout.unitShift - 1)) * UNIT_BYTES;
-  readRecord(layout.regions[address >>> layout.unitShift]!, at, record);
+  readRecord(layout.regions[address >>> layout.unitShift]!, at, record, HEAD_ONLY);
+  if (!record.isCold) return record;
+  // The native reader knows no stubs: it sees a large value, which starts at the next multiple of 16.
+  record.valueBytes |= STUB;
+  record.valueAt = valueStart(record.keyAt + record.keyBytes, record.valueBytes);
   return record;
 }
 

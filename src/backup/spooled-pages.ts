@@ -23,7 +23,10 @@ export function readAt(fd: number, position: number, length: number): Uint8Array
 
 /** What a cursor needs to read a tree. The address of a page is its id, and each has its own bytes. */
 export class SpooledPages implements Pick<Pages, 'addressOf' | 'pageAt' | 'blobAt' | 'sizeAt'> {
-  readonly slab = { bytesAt: (id: number): Uint8Array => this.#cache.get(id) ?? this.#load(id) };
+  readonly slab = {
+    bytesAt: (id: number): Uint8Array => this.#cache.get(id) ?? this.#load(id),
+    cold: { stubs: 0 },
+  };
   readonly #fd: number;
   readonly #start: number;
   readonly #slots: number;

@@ -204,6 +204,8 @@ const FIRST_LEVELS = {
   wholeCopies: 8,
   /** COPY and the set operations that store their result fill whole pages, and sorting skips what is in order. That takes less time, and less of a script's fuel. */
   wholePages: 8,
+  /** Old values leave memory for files, and a node's own snapshots name those files. */
+  valueFiles: 8,
   /** FT.HYBRID, FT.PROFILE, HIGHLIGHT, SUMMARIZE and synonyms. Search has the errors and the syntax that more libraries expect, and FT.DROPINDEX DD enters the audit trail. */
   fullerSearch: 8,
   /** Search indexes are packed, and FT.ALTER indexes only the new fields. Older indexes are rebuilt in the background. */

@@ -60,3 +60,6 @@ export interface DiskSubmission {
   readonly ticket: number;
   readonly operation: DiskOperation;
 }
+
+/** The store writes a group's value files, and its snapshots decide how long they live. */
+export const valueFilePrefix = (group: number): string => `values-${group}-`;

@@ -54,6 +54,7 @@ import { type Clock, SYSTEM_CLOCK } from '../runtime/clock.ts';
 import type { DaemonDisk } from '../runtime/disk/contract.ts';
 import { disableCopyOnWrite } from '../runtime/disk/copy-on-write.ts';
 import { DiskErrors } from '../runtime/disk/errors.ts';
+import { ValueReads } from '../runtime/disk/value-reads.ts';
 import { SystemEntropy } from '../runtime/entropy.ts';
 import { EtcdFileThreads } from '../runtime/etcd-files/threads.ts';
 import type { RaftTraceFile } from '../runtime/log/raft-trace-file.ts';
@@ -165,6 +166,7 @@ export class Daemon {
   readonly #local = new LocalConnections((event) => this.#loop.accept(event));
   readonly #disk: DaemonDisk;
   readonly #diskErrors: DiskErrors;
+  readonly #values: ValueReads;
   readonly #loop = new TurnLoop();
   readonly #backupNotes: BackupNotes;
   readonly #etcdFiles = new EtcdFileThreads({
@@ -204,6 +206,7 @@ export class Daemon {
     const warning = disableCopyOnWrite(directory);
     if (warning !== null) log.warn({ component: 'disk', event: 'node.warning' }, warning);
     this.#diskErrors = new DiskErrors(directory);
+    this.#values = new ValueReads(directory);
     this.#disk = openDisk(options.disk, {
       directory,
       usesAio: options.usesAio ?? false,
@@ -314,6 +317,7 @@ export class Daemon {
     this.#supervisor.stopAll();
     this.tls?.close();
     this.#etcdFiles.closeAll();
+    this.#values.closeAll();
     this.#operator.disconnect();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
@@ -330,6 +334,7 @@ export class Daemon {
     const ports: NodePorts = {
       disk: this.#disk,
       blockingDisk: this.#options.syncsInTurn === true ? this.#disk : null,
+      values: this.#values,
       net: this.#local.around(this.net),
       memory,
       spareMemory: () => spareMemoryBytes(config.memoryLimitBytes),

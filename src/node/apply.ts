@@ -13,6 +13,7 @@
  * 7. The stores rest for one turn after a long slice, such as a script that uses its whole budget. A
  *    turn sends its messages when it ends, so a due heartbeat would otherwise wait for a second slice.
  * 8. A follower without clients may wait a moment for the effects of an entry's scripts (script-effects/).
+ * 9. Entries wait while they would outrun the values that leave memory (values/).
  */
 
 import { assert } from '../base/assert.ts';
@@ -86,7 +87,8 @@ function hasJob(node: NodeState, group: Group): boolean {
   const { appliedIndex } = group.store;
   const isBehind = appliedIndex < group.applyThrough;
   const isDue = isBehind && (node.now >= group.effects.waitUntil || !awaitsRecord(node, group));
-  if (isDue && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
+  const mayApply = isDue && !node.values.isBehind;
+  if (mayApply && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
     return true;
   const { stale, safe, expiring, retry } = group.readRounds;
   if (retry !== null || (group.routing.stream !== null && hasFollowerReads(group))) return true;

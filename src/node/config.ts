@@ -119,6 +119,11 @@ export interface NodeConfig extends RaftTuning {
   readonly storeMemoryBytesMax: number;
   /** A shorter value always stays in memory. */
   readonly coldValueBytesMin: number;
+  /** A value file gets no further batch at this size, and a batch no further value at that one. */
+  readonly valueFileBytes: number;
+  readonly valueBatchBytes: number;
+  /** A value file that is mostly garbage gets this long to empty by itself (values/garbage.ts). */
+  readonly valueSettleMs: number;
   readonly expiredPerEntryMax: number;
   readonly preimageBytesMax: number;
   /** The old states that may stay in memory while snapshots load, over all groups (snapshots/install.ts). */
@@ -237,6 +242,9 @@ export const NODE_DEFAULTS = {
   regionBytes: 64 * MIB,
   storeMemoryBytesMax: Number.MAX_SAFE_INTEGER,
   coldValueBytesMin: 256,
+  valueFileBytes: 64 * MIB,
+  valueBatchBytes: 4 * MIB,
+  valueSettleMs: 10_000,
   expiredPerEntryMax: 256,
   preimageBytesMax: 64 * MIB,
   oldStateBytesMax: 16 * MIB,

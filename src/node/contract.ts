@@ -25,6 +25,7 @@ import type { MemoryPort } from '../ports/memory.ts';
 import type { NetEvent, NetPort } from '../ports/net.ts';
 import type { ReaderEvent, ReaderPort } from '../ports/reader.ts';
 import type { ScriptsPort } from '../ports/scripts.ts';
+import type { ValuesPort } from '../ports/values.ts';
 import type { OnRead } from './entries/state.ts';
 
 export type NodeEvent =
@@ -43,6 +44,8 @@ export type AdminRequest =
   | { readonly kind: 'snapshot'; readonly group: GroupId }
   /** For a backup: a snapshot at this index or later, at the pace that spares clients. */
   | { readonly kind: 'snapshot-through'; readonly group: GroupId; readonly index: number }
+  /** A backup needs the snapshot at `index`, which has stubs, as a full one. */
+  | { readonly kind: 'export'; readonly group: GroupId; readonly index: number }
   /** Keeps the snapshot file at this index while a backup reads it. */
   | {
       readonly kind: 'pin';
@@ -82,6 +85,8 @@ export interface NodePorts {
   readonly stemmers: Stemmers;
   /** Without it, no turn waits for a sync. */
   readonly blockingDisk?: BlockingDiskPort | null;
+  /** Without it, no value leaves memory. */
+  readonly values?: ValuesPort | null;
   /** Without it, every read takes a turn. */
   readonly reader?: ReaderPort | null;
   /** Without it, the node does not serve etcd's call Snapshot. */

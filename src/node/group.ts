@@ -217,6 +217,10 @@ export class Saving {
   isWanted = false;
   /** A backup waits for a snapshot at this index or later. */
   backupIndex = 0;
+  /** A backup waits for the export of the snapshot at this index (values/exports.ts). 0: none. */
+  exportIndex = ZERO_INDEX;
+  /** Another snapshot would free value files, even if nothing has changed (values/garbage.ts). */
+  freesSpace = false;
   /** The leader has cued the snapshot after the one at this index (stagger.ts). -1: it has not. */
   cuedAfter = -1;
   /** A leader's term, next heartbeat and `dueShare` when it last looked for followers to cue. */

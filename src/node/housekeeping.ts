@@ -50,6 +50,7 @@ import { areUsersSettled } from './routing/users.ts';
 import { hasSnapshotWork, snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { isReclaimUrgent } from './storage/reclaim.ts';
+import { valuesDeadline } from './values/step.ts';
 import { waitersDeadline } from './waiters/step.ts';
 import { watchDeadline } from './watch/step.ts';
 
@@ -85,6 +86,9 @@ export function nodeDeadline(node: NodeState): Millis {
     node.usesWatch ? watchDeadline(node) : NEVER,
     node.etcd === null ? NEVER : etcdDeadline(node),
     node.stopping === null ? NEVER : stoppingDeadline(node),
+    node.values.isActive && (phase === 'serving' || phase === 'loading')
+      ? valuesDeadline(node)
+      : NEVER,
     node.connections.sender.deadline,
   ) as Millis;
 }
@@ -188,6 +192,7 @@ function periodicStepsAt(node: NodeState): number {
   const { nextReclaim, nextSweep, nextMembershipUpdate, space, setBack } = node;
   let earliest = Math.min(
     nextReclaim,
+    node.values.sliceAt,
     nextSweep,
     nextMembershipUpdate,
     space.pollAt,
@@ -209,7 +214,7 @@ export function isNodeSteady(node: NodeState): boolean {
   const { wal, space, diskProgress } = node;
   if (node.stopping !== null || node.cluster === null || node.ring === null) return false;
   if (node.adopting !== null || formation.deadline(node.formation!) !== NEVER) return false;
-  if (space.level !== 'ample' || diskProgress.isStalled) return false;
+  if (space.level !== 'ample' || diskProgress.isStalled || node.values.isUrgent) return false;
   if (guaranteedDurability(wal!) !== wal!.durability) return false;
   const catalog = findGroup(node, CATALOG_GROUP);
   if (catalog === null || catalog.raft.leader === NOBODY) return false;

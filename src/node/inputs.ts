@@ -65,11 +65,13 @@ import { noteCommitted } from './replication/freshness.ts';
 import { stepWaitingWal, stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { receiveEffects } from './script-effects/follower.ts';
-import { receiveSnapshotMessage, snapshotsCompleted } from './snapshots/snapshots.ts';
+import { receiveSnapshotMessage } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { hasDiskSpace, hasVoteSpace } from './storage/disk-space.ts';
 import { stepIdentity } from './storage/identity.ts';
 import { hasLogSpace, reservedBytes } from './storage/log-limits.ts';
+import { paceLoad } from './values/step.ts';
+import { taskCompleted } from './values/tasks.ts';
 import { receiveBackfill } from './watch/backfill.ts';
 
 const NO_ID = '0'.repeat(32);
@@ -194,7 +196,10 @@ function diskCompleted(node: NodeState, raw: DiskCompletion): void {
       stepWal(node, { kind: 'disk', completion });
       break;
     case 'snapshots':
-      snapshotsCompleted(node, group, completion);
+      paceLoad(node, group, completion);
+      break;
+    case 'values':
+      taskCompleted(node, completion);
       break;
   }
 }

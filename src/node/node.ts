@@ -8,6 +8,7 @@ import type { Failure } from '../base/errors.ts';
 import { type Millis, NEVER, ZERO_TICKET } from '../base/units.ts';
 import { Budget } from '../core/budget/budget.ts';
 import { expectChanges } from '../core/changing-fields.ts';
+import { DamagedValue } from '../core/engine/cold/values.ts';
 import { clearStoreOut, newStoreOut } from '../core/engine/state.ts';
 import { FormationOut } from '../core/formation/state.ts';
 import { newIdentityOut } from '../core/identity/state.ts';
@@ -69,6 +70,8 @@ import { startIdentity } from './storage/identity.ts';
 import { LogCredit } from './storage/log-credit.ts';
 import { MemoryRoom } from './storage/memory-room.ts';
 import { turn } from './turn.ts';
+import { stopAtDamage } from './values/damage.ts';
+import { ValueWork } from './values/state.ts';
 import { Waiters } from './waiters/state.ts';
 import { watchingServer } from './watch/server.ts';
 import { WatchState } from './watch/state.ts';
@@ -110,8 +113,12 @@ export class Node implements NodeDriver {
       streams: 0,
       inputs: [],
       frame: newPeerFrameView(),
-      diskRouter: new DiskRouter(ports.disk),
-      identity: identity.init({ nodeId: config.id, dataPrefixes: ['wal-', 'snapshot-'] }),
+      diskRouter: new DiskRouter(ports.disk, ports.values),
+      values: new ValueWork(),
+      identity: identity.init({
+        nodeId: config.id,
+        dataPrefixes: ['wal-', 'snapshot-', 'values-'],
+      }),
       identityOut: newIdentityOut(),
       self: null,
       cluster: null,
@@ -257,9 +264,15 @@ export class Node implements NodeDriver {
   turn(now: Millis, wall: number, micros = now * 1000): void {
     clearStoreOut(this.state.storeOut, this.state.pausedJob !== null);
     this.state.storeBudget.spent = 0;
+    this.state.storeBudget.limit = this.state.config.turnWorkMax;
     this.state.requestTimeout.beginTurn(now, this.state.pausedJob !== null);
     this.state.forwarded.clear();
-    turn(this.state, now, wall, micros);
+    try {
+      turn(this.state, now, wall, micros);
+    } catch (error) {
+      if (!(error instanceof DamagedValue)) throw error;
+      stopAtDamage(this.state, error);
+    }
   }
 
   deadline(): Millis {

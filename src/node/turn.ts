@@ -51,6 +51,7 @@ import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { watchMemory } from './storage/memory-room.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
+import { moveValues } from './values/step.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
 
@@ -135,7 +136,10 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
 
   // Rest.
   moveEntries(node); // free old entries, read those that members and stores wait for
-  if (node.isHousekeeping) reclaimMemory(node); // compact memory, now that no result points into it
+  if (node.isHousekeeping) {
+    reclaimMemory(node); // compact memory, now that no result points into it
+    moveValues(node); // move old values into files, and look after those
+  }
   reopenGate(node); // let the reader at the tables again
   if (node.direct.mandate.isWanted) renewMandate(node); // and let it confirm reads with its peers
   if (isSplit) restIdleGroups(node); // groups without work sleep until their next timer

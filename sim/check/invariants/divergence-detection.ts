@@ -13,7 +13,7 @@ import type { Millis } from '../../../src/base/units.ts';
 import { store as machine } from '../../../src/core/apply/step.ts';
 import { newStoreOut, type StoreState } from '../../../src/core/engine/state.ts';
 import { TableIterator } from '../../../src/core/engine/table/iterator.ts';
-import { newRecordView, readRecord } from '../../../src/core/engine/table/record.ts';
+import { HEAD_ONLY, newRecordView, readRecord } from '../../../src/core/engine/table/record.ts';
 import { sameMember } from '../../../src/core/members.ts';
 import type { Member } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
@@ -94,12 +94,12 @@ function corruptLastValue({ tables, slab }: StoreState): boolean {
   for (const table of tables) {
     const walk = new TableIterator(table);
     for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-      readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
-      if (record.valueBytes > 0) last = walk.address;
+      readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record, HEAD_ONLY);
+      if (record.valueBytes > 0 && !record.isCold) last = walk.address;
     }
   }
   if (last === 0) return false;
-  readRecord(slab.bytesAt(last), slab.offsetAt(last), record);
+  readRecord(slab.bytesAt(last), slab.offsetAt(last), record, HEAD_ONLY);
   record.bytes[record.valueAt]! ^= 1;
   return true;
 }

@@ -34,6 +34,8 @@ export function ageAndCopy(state: StoreState): StoreState | null {
   const { config } = state;
   const allocate = (bytes: number): Uint8Array => new Uint8Array(bytes);
   const copy = newStoreState({ ...config, allocate, keyLookup: null }, new Budget());
+  copy.slab.cold.open([...state.slab.cold.files.values()]);
+  copy.slab.cold.readNow = state.slab.cold.readNow;
   step(copy, { kind: 'load-begin', rebuild: false });
   for (const bytes of snapshotOf(state)) step(copy, { kind: 'load', bytes });
   const { failed } = step(copy, { kind: 'load-end' });

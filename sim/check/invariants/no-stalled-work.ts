@@ -67,7 +67,9 @@ export class StalledWorkCheck {
       }
       const hasUnapplied = group.rebuild === null && store.appliedIndex < group.applyThrough;
       const isStalled = hasUnapplied && !awaitsRead(node, group) && nodeDeadline(node) > now;
-      if (isStalled && !mayAwaitEffects(node, group)) {
+      // The disk's completion of a batch of values causes a turn.
+      const awaitsValues = node.values.isBehind && node.values.batches > 0;
+      if (isStalled && !awaitsValues && !mayAwaitEffects(node, group)) {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
       const isIdleLeader = raft.leading !== null && store.appliedIndex === lastIndex(raft.log);

@@ -138,6 +138,11 @@ export const NODES = {
     'A snapshot does not match its recorded hash, or a bug has written one that does not load. The message says which.',
     'A node with peers fetches a new snapshot from the leader. For a single node, restore a backup.',
   ),
+  VALUE_DAMAGED: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'A request needed a value that lies on disk, and its file is unreadable or damaged. The node has stopped rather than serve it.',
+    'Check the disk, and start the node again. With peers it fetches its state from the leader. If it stops again, replace its disk. For a single node, restore a backup.',
+  ),
   APPLY_FAILED: notApplied(
     EXIT.ERROR,
     'A bug in APEX-KV made an entry of the log fail. Every replica runs that entry, and none skips it by itself.',

@@ -15,6 +15,7 @@ import { BLOCK_UNITS, UNIT_BYTES } from '../engine/table/blocks.ts';
 import { LARGE_BYTES } from '../engine/table/large-keys.ts';
 import { roomUnitsMax } from '../engine/table/large-records.ts';
 import {
+  HEAD_ONLY,
   isLease,
   NO_DEADLINE,
   newRecordView,
@@ -60,7 +61,7 @@ function checkMemory({ tables: live, retired, loading, slab, scratch }: StoreSta
   let units = 0;
   for (const owner of tables) units += unitsHeldBy(owner);
   for (const address of scratch.transaction.draft.taken.values()) {
-    if (address !== 0) units += slab.runUnits(address);
+    if (address !== 0) units += allocatedUnits(slab, address);
   }
   assert(units === slab.usedUnits, 'memory-bound', 'memory in use that no record refers to');
 }
@@ -181,7 +182,8 @@ function checkShard(state: StoreState, table: Table, index: number): number {
 
 function checkRecord(state: StoreState, address: number): ReturnType<typeof newRecordView> {
   const record = newRecordView();
-  readRecord(state.slab.bytesAt(address), state.slab.offsetAt(address), record);
+  readRecord(state.slab.bytesAt(address), state.slab.offsetAt(address), record, HEAD_ONLY);
+  if (record.isCold) return record;
   const crc = crc32c(record.bytes, record.valueAt, record.valueAt + record.valueBytes);
   assert(crc === record.valueCrc, 'state-hash', 'a record does not match its checksum');
   return record;

@@ -36,7 +36,7 @@ import { newSessionId } from '../engine/sessions/session-ids.ts';
 import type { Session } from '../engine/sessions/sessions.ts';
 import { setSettings } from '../engine/settings.ts';
 import type { StoreState } from '../engine/state.ts';
-import { hasPassed, isLarge, NO_DEADLINE, readRecord } from '../engine/table/record.ts';
+import { HEAD_ONLY, hasPassed, isLarge, NO_DEADLINE, readRecord } from '../engine/table/record.ts';
 import { logicalBytesOf } from '../engine/table/table.ts';
 import { runTransaction } from '../engine/transactions/run.ts';
 import { runWords } from '../engine/transactions/words.ts';
@@ -152,7 +152,7 @@ export function pushStatus(lane: ResultLane, status: number): void {
 }
 
 function put(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  findLiveRecord(state, bytes, view);
+  findLiveRecord(state, bytes, view, HEAD_ONLY);
   setTail(state, NONE, 0, 0);
   setHead(state, bytes, view.valueAt, view.valueBytes);
   writeValue(state, lane);
@@ -187,7 +187,7 @@ function compareAndSwap(
 }
 
 function remove(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  if (!findLiveRecord(state, bytes, view)) {
+  if (!findLiveRecord(state, bytes, view, HEAD_ONLY)) {
     pushStatus(lane, STATUS.NOT_FOUND);
     return;
   }
@@ -289,7 +289,12 @@ function applySettings(
 }
 
 /** Decodes the key's record into `scratch.record`, or removes it if expired. False: absent. */
-function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView): boolean {
+function findLiveRecord(
+  state: StoreState,
+  bytes: Uint8Array,
+  view: CommandView,
+  isHeadOnly = false,
+): boolean {
   const { table } = state;
   const { record, write } = state.scratch;
   const keyEnd = view.keyAt + view.keyBytes;
@@ -298,7 +303,12 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   write.keyBytes = view.keyBytes;
   write.isTyped = false;
   if (!table.locate(bytes, view.keyAt, keyEnd)) return false;
-  readRecord(state.slab.bytesAt(table.address), state.slab.offsetAt(table.address), record);
+  readRecord(
+    state.slab.bytesAt(table.address),
+    state.slab.offsetAt(table.address),
+    record,
+    isHeadOnly,
+  );
   if (record.deadline === NO_DEADLINE) return true;
   if (!hasPassed(state.leaseClock.deadlineOf(record), state.logTime)) return true;
   if (hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);

@@ -14,6 +14,7 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
+import { restoreWanted } from '../engine/cold/spill.ts';
 import {
   abortLoad,
   abortSnapshot,
@@ -44,6 +45,8 @@ const EXCLUSIVE: ReadonlySet<StoreEvent['kind']> = new Set([
   'snapshot-begin',
   'vacate',
   'load-end',
+  'adopt',
+  'restore-wanted',
   'background',
 ]);
 
@@ -88,6 +91,12 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
       return;
     case 'load-abort':
       abortLoad(state);
+      return;
+    case 'adopt':
+      event.batch.adopt(state, event.itemsMax);
+      return;
+    case 'restore-wanted':
+      restoreWanted(state);
       return;
     case 'background':
       doBackground(state, event.budget);

@@ -23,6 +23,7 @@ import type { StoreState } from './state.ts';
 import { TableIterator } from './table/iterator.ts';
 import { allocateRecord, editRecord } from './table/large-records.ts';
 import {
+  HEAD_ONLY,
   hasDeadline,
   NO_DEADLINE,
   REVISION_MAX,
@@ -157,7 +158,7 @@ export function dropStoredTrees(state: StoreState, isReplaced = false): void {
   const { table, slab, pages, scratch, hooks } = state;
   const { record } = scratch;
   if (table.typedKeys === 0 || table.address === 0) return;
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
   if (!record.isTyped) return;
   const { bytes: key, keyAt, keyBytes } = record;
   if (!isReplaced) hooks.derived?.noteRemoved(table.database, { key, keyAt, keyBytes });
@@ -200,7 +201,7 @@ function noteRemoval(
   bytes: Uint8Array,
   at: number,
 ): void {
-  readRecord(bytes, at, scratch.record);
+  readRecord(bytes, at, scratch.record, HEAD_ONLY);
   removals.note(removalId(table.database, table.hashHigh | 0), scratch.record.revision);
 }
 
@@ -304,7 +305,7 @@ export function saveLocated(state: StoreState, table: Table): number {
   const { snapshot, slab } = state;
   if (snapshot === null || !snapshot.sources.includes(table)) return 0;
   const { record } = state.scratch;
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
   const { pendingBytes } = snapshot;
   snapshot.saveRecord(record, table);
   dropFullSnapshot(state);

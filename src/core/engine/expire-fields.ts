@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import { FIELDS_EXPIRED } from './key-events.ts';
 import type { StoreState } from './state.ts';
-import { hasPassed, readRecord } from './table/record.ts';
+import { HEAD_ONLY, hasPassed, readRecord } from './table/record.ts';
 import { commit } from './transactions/commit.ts';
 
 /** A field counts as one key, and one more for each so many bytes of its name. */
@@ -20,7 +20,7 @@ const NAME_BYTES_PER_KEY = 1024;
 export function removeExpiredFields(state: StoreState, most: number): number {
   const { table, slab, notifier } = state;
   const { record, transaction } = state.scratch;
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
   if (hasPassed(state.leaseClock.deadlineOf(record), state.logTime)) return 0;
   const name = record.bytes.slice(record.keyAt, record.keyAt + record.keyBytes);
   const { draft } = transaction;

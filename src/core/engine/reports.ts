@@ -4,7 +4,7 @@ import { endsWithFields } from './collections/typed-value.ts';
 import { DEL, EVICTED, EXPIRED, eventOfOperation, FIELDS_EXPIRED, NEW } from './key-events.ts';
 import type { Notifier } from './notifier.ts';
 import type { StoreState } from './state.ts';
-import { newRecordView, readRecord } from './table/record.ts';
+import { HEAD_ONLY, newRecordView, readRecord } from './table/record.ts';
 import type { DraftKey } from './transactions/draft-key.ts';
 import { PHASE } from './transactions/progress.ts';
 
@@ -56,7 +56,7 @@ export function reportRemoval(state: StoreState, cause: number, key: ChangedKey)
 /** The key's record is the one located last. */
 function notifyExpiry({ table, slab }: StoreState, notifier: Notifier, key: ChangedKey): void {
   const record = newRecordView();
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
   const isEmptied = record.isTyped && endsWithFields(record.bytes, record.valueAt);
   for (const event of isEmptied ? [FIELDS_EXPIRED, DEL] : [EXPIRED]) {
     notifier.notify(event, table.database, key);

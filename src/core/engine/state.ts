@@ -17,6 +17,7 @@ import { type Headroom, ResultLane } from '../results.ts';
 import { TX_WORK_BYTES_MAX } from '../transaction.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
+import type { Batch } from './cold/spill.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import type { Fence } from './fence.ts';
@@ -115,6 +116,10 @@ export type StoreEvent =
   /** Replaces the state with the loaded one, if that is valid. */
   | { readonly kind: 'load-end' }
   | { readonly kind: 'load-abort' }
+  /** Gives the next records of a durable batch their stubs (cold/spill.ts). */
+  | { readonly kind: 'adopt'; readonly batch: Batch; readonly itemsMax: number }
+  /** Brings back the cold values that were read twice. */
+  | { readonly kind: 'restore-wanted' }
   /** Runs a slice of background work. `budget` is roughly a number of records. */
   | { readonly kind: 'background'; readonly budget: number };
 
@@ -283,6 +288,9 @@ export function clearStoreOut(out: StoreOut, keepsRows = false): void {
   out.failed = null;
 }
 
+/** With the default budget, a turn waits for 128 cold values. */
+const WAIT_WORK = 32 * 1024;
+
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
 const NO_SEED = '0000000000000000';
 
@@ -340,8 +348,19 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     scratch: newScratch(config, budget),
   };
   state.pages = new Pages(state as StoreState);
+  slab.cold.group = config.group;
+  slab.cold.onWait = () => shortenTurn(state as StoreState);
   renewHooks(state as StoreState);
   return state as StoreState;
+}
+
+/**
+ * A wait for the disk is no work, because work is replicated. It lowers the turn's limit instead, so that
+ * the store pauses and heartbeats go on. In a script the limit is that script's fuel, and must stay.
+ */
+function shortenTurn({ budget, scratch }: StoreState): void {
+  if (scratch.transaction.call.isInScript || budget.isSpent) return;
+  budget.limit = Math.max(1, budget.spent, budget.limit - WAIT_WORK);
 }
 
 function newScratch({ findCommand }: EngineConfig, budget: Budget): Scratch {

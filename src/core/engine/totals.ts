@@ -40,13 +40,20 @@ export function logicalBytes({ tables }: Tables): number {
   return bytes;
 }
 
-/** The same for the records as they are stored: about the size of a snapshot. */
+/** The same for the records as they are in memory: about the size of a local snapshot. */
 export function storedBytes({
   tables,
   removals,
 }: Tables & { readonly removals: Removals }): number {
   let bytes = removals.bytes;
-  for (const table of tables) bytes += table.logicalBytes + table.surplusBytes;
+  for (const table of tables) bytes += table.logicalBytes + table.surplusBytes - table.coldBytes;
+  return bytes;
+}
+
+/** The length of the values that are in files. A full snapshot has them too. */
+export function coldBytes({ tables }: Tables): number {
+  let bytes = 0;
+  for (const table of tables) bytes += table.coldBytes;
   return bytes;
 }
 

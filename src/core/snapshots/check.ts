@@ -1,6 +1,7 @@
 /** Invariants of one group's snapshot files and transfers. */
 import { assert } from '../../base/assert.ts';
 import { isBeingRead } from './files.ts';
+import { headerOf } from './send.ts';
 import type { SnapshotsState } from './state.ts';
 import type { FileWriter, TempFile, Transfer } from './work.ts';
 
@@ -76,7 +77,7 @@ function checkTransfer(state: SnapshotsState, transfer: Transfer): void {
   const { ackedBytes, sentBytes, verifiedBytes } = transfer;
   const file = transfer.file!;
   assert(state.files.includes(file), 'availability', 'a file was removed during its transfer');
-  const { fileBytes } = file.header!;
+  const fileBytes = headerOf(transfer)?.fileBytes ?? 0;
   assert(ackedBytes <= sentBytes, 'monotonic', 'acknowledged before it was sent');
   assert(sentBytes <= fileBytes, 'monotonic', 'sent beyond the end');
   assert(verifiedBytes <= fileBytes, 'monotonic', 'verified beyond the end');

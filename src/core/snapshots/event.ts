@@ -2,6 +2,7 @@
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
 import type { Member, SnapshotMeta } from '../types.ts';
+import type { FullFile, SnapshotFile } from './work.ts';
 
 export type SnapshotsEvent =
   /**
@@ -12,7 +13,11 @@ export type SnapshotsEvent =
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
   | { readonly kind: 'tick' }
   /** Starts saving a local snapshot and abandons any running save. */
-  | { readonly kind: 'save-begin'; readonly meta: SnapshotMeta }
+  | {
+      readonly kind: 'save-begin';
+      readonly meta: SnapshotMeta;
+      readonly valueFiles?: ReadonlySet<number>;
+    }
   /** The next bytes, immutable from now on. Check `wantsBytes` first. Stop after `saveFailed`. */
   | { readonly kind: 'save'; readonly bytes: Uint8Array }
   | { readonly kind: 'save-end' }
@@ -27,7 +32,11 @@ export type SnapshotsEvent =
   /** A backup begins or ends to read the file at `index`. It is not released meanwhile. */
   | { readonly kind: 'pin'; readonly index: LogIndex; readonly isPinned: boolean }
   /** As the leader of `term`, sends the newest snapshot to `to`. May be repeated. */
-  | { readonly kind: 'send'; readonly to: Member; readonly term: Term }
+  | { readonly kind: 'send'; readonly to: Member; readonly term: Term; readonly isHeard?: boolean }
+  /** A file with stubs has got its full snapshot, or is about to lose it. */
+  | { readonly kind: 'exported'; readonly file: SnapshotFile; readonly exported: FullFile | null }
+  /** The file, or a value that it names, is damaged. */
+  | { readonly kind: 'unexportable'; readonly file: SnapshotFile }
   /** This node has stepped down. */
   | { readonly kind: 'cancel-sends' }
   /**

@@ -3,7 +3,7 @@
  * (docs/internals/formats/snapshot.md).
  *
  *    0  u32 magic "APXF"                  32  u64 content bytes
- *    4  u8  version (1), u8 zero, u16 zero 40  u32 CRC32C of the content
+ *    4  u8  version, u8 zero, u16 zero     40  u32 CRC32C of the content
  *    8  u32 group                         44  u32 CRC32C of the header without these four bytes
  *   12  u32 header bytes                  48  configuration (members.ts), a multiple of 8
  *   16  u64 index
@@ -20,6 +20,8 @@ import { decodeConfiguration, encodeConfiguration, MEMBER_BYTES, MEMBERS_MAX } f
 import type { SnapshotMeta } from '../types.ts';
 
 export const FILE_VERSION = 1;
+/** The version of a file with stubs, which is useless without its node's value files. */
+const STUBS_VERSION = 2;
 const MAGIC = 0x4658_5041;
 const CRC_AT = 44;
 const CONFIGURATION_AT = 48;
@@ -32,6 +34,7 @@ export interface FileHeader {
   readonly meta: SnapshotMeta;
   readonly contentBytes: number;
   readonly contentCrc: number;
+  readonly hasStubs: boolean;
   /** Header and content. */
   readonly fileBytes: number;
   readonly fileCrc: number;
@@ -48,11 +51,12 @@ export function headerBytesOf(meta: SnapshotMeta): number {
 export function makeHeader(
   meta: SnapshotMeta,
   content: { readonly bytes: number; readonly crc: number },
+  hasStubs = false,
 ): FileHeader {
   const configuration = encodeConfiguration(meta.configuration);
   const bytes = new Uint8Array(CONFIGURATION_AT + configuration.length);
   putU32(bytes, 0, MAGIC);
-  bytes[4] = FILE_VERSION;
+  bytes[4] = hasStubs ? STUBS_VERSION : FILE_VERSION;
   putU32(bytes, 8, meta.group);
   putU32(bytes, 12, bytes.length);
   putU64(bytes, 16, meta.index);
@@ -65,6 +69,7 @@ export function makeHeader(
     meta,
     contentBytes: content.bytes,
     contentCrc: content.crc,
+    hasStubs,
     fileBytes: bytes.length + content.bytes,
     fileCrc: getU32(bytes, CRC_AT),
     bytes,
@@ -82,7 +87,7 @@ export function readHeader(bytes: Uint8Array): FileHeader | HeaderFault {
   if (size < HEADER_BYTES_MIN || size > HEADER_BYTES_MAX || size > bytes.length) return 'damaged';
   if (getU32(bytes, CRC_AT) !== headerCrc(bytes, size)) return 'damaged';
   // Check the version after the CRC, so that a corrupt version byte counts as damage.
-  if (bytes[4] !== FILE_VERSION) return 'too-new';
+  if (bytes[4] !== FILE_VERSION && bytes[4] !== STUBS_VERSION) return 'too-new';
   return readFields(bytes, size) ?? 'damaged';
 }
 
@@ -102,6 +107,7 @@ function readFields(bytes: Uint8Array, size: number): FileHeader | null {
     },
     contentBytes,
     contentCrc: getU32(bytes, 40),
+    hasStubs: bytes[4] === STUBS_VERSION,
     fileBytes,
     fileCrc: getU32(bytes, CRC_AT),
     bytes: bytes.slice(0, size),

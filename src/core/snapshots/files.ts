@@ -7,16 +7,19 @@
  * 2. A file at or below the mark stays until `release` names a newer one and all reads of it end.
  * 3. Removals are not synced. An old file that reappears after a crash is still valid, and the next
  *    release removes it.
+ * 4. Opening also removes exports, and without a mark all value files, because no snapshot names them.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
-import type { DiskCompletion } from '../disk.ts';
+import { type DiskCompletion, valueFilePrefix } from '../disk.ts';
 import type { FileHeader } from './file-format.ts';
 import type { FileIdentity } from './message.ts';
 import { indexOf, snapshotFile } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import { fail, findFile, isRenaming, type SnapshotsState, submit } from './state.ts';
 import type { SnapshotFile } from './work.ts';
+
+const NO_VALUES = { valueFiles: null, exported: null } as const;
 
 export const identityOf = ({ meta, fileBytes, fileCrc }: FileHeader): FileIdentity => ({
   index: meta.index,
@@ -44,8 +47,14 @@ export function listed(
   state.phase = 'clearing';
   // The disk lists in no particular order.
   const names = completion.files.map((file) => file.name).sort();
+  const prefix = valueFilePrefix(state.config.group);
+  const isUseless = (name: string): boolean =>
+    name.startsWith(prefix) && (mark === 0 || name.endsWith('.export'));
+  state.foundValueFiles = completion.files
+    .filter(({ name }) => name.startsWith(prefix) && !isUseless(name))
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
   for (const name of names) {
-    if (name === state.own.file || name === state.incoming.file) {
+    if (name === state.own.file || name === state.incoming.file || isUseless(name)) {
       remove(state, out, name);
       continue;
     }
@@ -54,7 +63,7 @@ export function listed(
     if (index > mark) remove(state, out, name);
     else {
       const isReplacement = false;
-      state.files.push({ name, index, status: 'found', header: null, isReplacement });
+      state.files.push({ name, index, status: 'found', header: null, isReplacement, ...NO_VALUES });
     }
   }
   finishOpening(state, out);
@@ -91,7 +100,7 @@ export function keepFile(
   const { group, index } = header.meta;
   const isReplacement = forget(state, index);
   const name = snapshotFile(group, index);
-  state.files.push({ name, index, status, header, isReplacement });
+  state.files.push({ name, index, status, header, isReplacement, ...NO_VALUES });
   state.files.sort((left, right) => left.index - right.index);
 }
 
@@ -128,6 +137,14 @@ export function pin({ pins }: SnapshotsState, index: LogIndex, isPinned: boolean
 export function removeReleased(state: SnapshotsState, out: SnapshotsOut): void {
   const old = state.files.filter((file) => file.index < state.releasedIndex);
   for (const file of old) if (!isBeingRead(state, file)) dropFile(state, out, file);
+}
+
+/** Whether a snapshot that is kept, or being written, may have a stub for this value file. */
+export function namesValueFile({ files, save }: SnapshotsState, number: number): boolean {
+  if (save?.valueFiles.has(number) === true) return true;
+  return files.some(
+    ({ header, valueFiles }) => header?.hasStubs !== false && valueFiles?.has(number) !== false,
+  );
 }
 
 export function isBeingRead(state: SnapshotsState, file: SnapshotFile): boolean {

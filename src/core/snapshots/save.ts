@@ -10,10 +10,15 @@ import type { SnapshotMeta } from '../types.ts';
 import { headerBytesOf, makeHeader } from './file-format.ts';
 import { identityOf } from './files.ts';
 import type { SnapshotsOut } from './out.ts';
-import { type SnapshotsState, wantsBytes } from './state.ts';
+import { findFile, type SnapshotsState, wantsBytes } from './state.ts';
 import { abandonTempFile, beginTempFile, queueBytes, type TempFileResult } from './temp-file.ts';
 
-export function beginSave(state: SnapshotsState, out: SnapshotsOut, meta: SnapshotMeta): void {
+export function beginSave(
+  state: SnapshotsState,
+  out: SnapshotsOut,
+  meta: SnapshotMeta,
+  valueFiles: ReadonlySet<number> = new Set(),
+): void {
   assert(meta.group === state.config.group, 'internal', "another group's snapshot");
   assert(meta.index > 0, 'index-order', 'a snapshot at index 0');
   if (!abandonTempFile(state.own)) {
@@ -22,7 +27,7 @@ export function beginSave(state: SnapshotsState, out: SnapshotsOut, meta: Snapsh
     out.saveFailed = { index: meta.index, failure: detail };
     return;
   }
-  state.save = { meta, contentBytes: 0, contentCrc: 0 };
+  state.save = { meta, valueFiles, contentBytes: 0, contentCrc: 0 };
   beginTempFile(state.own, { index: meta.index, offset: headerBytesOf(meta), expected: null });
 }
 
@@ -39,7 +44,7 @@ export function endSave(state: SnapshotsState): void {
   const { save, own } = state;
   if (save === null || own.tempFile === null) return;
   const content = { bytes: save.contentBytes, crc: save.contentCrc };
-  const header = makeHeader(save.meta, content);
+  const header = makeHeader(save.meta, content, save.valueFiles.size > 0);
   own.tempFile.header = header;
   own.tempFile.expected = identityOf(header);
   own.tempFile.isComplete = true;
@@ -57,6 +62,7 @@ export function onSaveResult(
   switch (result.kind) {
     case 'durable':
       out.saved = result.header.meta;
+      findFile(state, out.saved.index)!.valueFiles = state.save!.valueFiles;
       state.save = null;
       break;
     case 'abandoned':

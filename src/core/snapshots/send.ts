@@ -16,6 +16,7 @@
  *    link loses nothing, and resent chunks only delay the answer.
  * 4. The sender verifies the file as it reads. It never sends a damaged file again.
  * 5. A transfer keeps its file even if a newer one is saved.
+ * 6. A file with stubs is never sent. Its transfer waits for the export as long as the member is up.
  *
  * Raft decides whether a member still needs the snapshot, and asks again at every heartbeat.
  */
@@ -30,16 +31,25 @@ import type { FileHeader } from './file-format.ts';
 import { identityOf } from './files.ts';
 import { type Answer, encodeChunk, MESSAGE_TYPE } from './message.ts';
 import type { SnapshotsOut } from './out.ts';
-import { newestInstalled, type SnapshotsState, submit } from './state.ts';
-import type { SnapshotFile, Transfer } from './work.ts';
+import { fullFileOf, newestInstalled, type SnapshotsState, submit } from './state.ts';
+import type { FullFile, SnapshotFile, Transfer } from './work.ts';
 
 /** The `startAt` of a transfer that waits only for a free slot. */
 const NOW = 0 as Millis;
 
+/** The header of what the transfer sends. Null: it waits for a slot or for an export. */
+export const headerOf = ({ file }: Transfer): FileHeader | null =>
+  file && (fullFileOf(file)?.header ?? null);
+
 export function askToSend(
   state: SnapshotsState,
   out: SnapshotsOut,
-  { to, term }: { readonly to: Member; readonly term: Term },
+  {
+    to,
+    term,
+    isHeard = true,
+  }: { readonly to: Member; readonly term: Term; readonly isHeard?: boolean },
+  now: Millis,
 ): void {
   const newest = newestInstalled(state);
   if (newest?.status === 'damaged') out.damaged = newest.index;
@@ -47,6 +57,9 @@ export function askToSend(
   if (known !== undefined) {
     known.term = term;
     known.isWanted = true;
+    known.isHeard = isHeard;
+    if (isHeard && known.file !== null && fullFileOf(known.file) === null)
+      beginFile(state, known, now);
     return;
   }
   if (newest?.status !== 'whole') return;
@@ -54,6 +67,7 @@ export function askToSend(
     to,
     term,
     isWanted: true,
+    isHeard,
     startAt: NOW,
     file: null,
     round: 0,
@@ -80,7 +94,8 @@ export function advanceTransfers(state: SnapshotsState, out: SnapshotsOut, now: 
     // Another file has replaced this one, so the transfer starts over.
     if (file !== null && !state.files.includes(file)) transfer.file = null;
     if (transfer.file === null) startIfDue(state, transfer, now);
-    if (transfer.file !== null) readAhead(state, out, transfer, transfer.file);
+    const full = transfer.file && fullFileOf(transfer.file);
+    if (full !== null) readAhead(state, out, transfer, full);
   }
 }
 
@@ -101,6 +116,16 @@ function start(state: SnapshotsState, transfer: Transfer, now: Millis): void {
   // An older file is no substitute, because the log starts after the newest.
   if (file?.status !== 'whole') return;
   transfer.file = file;
+  beginFile(state, transfer, now);
+}
+
+/** The transfers of a file start over when its export comes or goes. */
+export function restartTransfers(state: SnapshotsState, file: SnapshotFile, now: Millis): void {
+  for (const transfer of state.transfers)
+    if (transfer.file === file) beginFile(state, transfer, now);
+}
+
+function beginFile(state: SnapshotsState, transfer: Transfer, now: Millis): void {
   transfer.verifiedBytes = 0;
   transfer.crc = 0;
   transfer.heardAt = now;
@@ -121,10 +146,10 @@ function readAhead(
   state: SnapshotsState,
   out: SnapshotsOut,
   transfer: Transfer,
-  file: SnapshotFile,
+  file: FullFile,
 ): void {
   const { chunkBytesMax, windowBytesMax } = state.config;
-  const leftBytes = file.header!.fileBytes - transfer.sentBytes;
+  const leftBytes = file.header.fileBytes - transfer.sentBytes;
   const freeBytes = windowBytesMax - (transfer.sentBytes - transfer.ackedBytes);
   const length = Math.min(chunkBytesMax, leftBytes, freeBytes);
   // Wait until a full chunk fits the window, to avoid sending tiny chunks.
@@ -151,7 +176,7 @@ export function chunkRead(
   const { file } = transfer;
   transfer.isReading = false;
   if (transfer.round !== round || file === null || !state.transfers.includes(transfer)) return;
-  if (!isValid(transfer, file.header!, completion)) {
+  if (!isValid(transfer, headerOf(transfer)!, completion)) {
     markDamaged(state, out, file, now);
     return;
   }
@@ -175,7 +200,7 @@ function isValid(transfer: Transfer, header: FileHeader, completion: DiskComplet
 }
 
 /** Marks the file as damaged and abandons its transfers. */
-function markDamaged(
+export function markDamaged(
   state: SnapshotsState,
   out: SnapshotsOut,
   file: SnapshotFile,
@@ -188,7 +213,7 @@ function markDamaged(
 }
 
 function sendChunk(out: SnapshotsOut, transfer: Transfer, offset: number, data: Uint8Array): void {
-  const identity = identityOf(transfer.file!.header!);
+  const identity = identityOf(headerOf(transfer)!);
   const { term, round, to } = transfer;
   const parts = encodeChunk({ leaderTerm: term, identity, offset, round, data });
   out.messages.push({ to, type: MESSAGE_TYPE.CHUNK, parts });
@@ -201,7 +226,7 @@ export function receiveAnswer(
   now: Millis,
 ): void {
   const transfer = state.transfers.find(({ to }) => sameMember(to, from));
-  const header = transfer?.file?.header ?? null;
+  const header = transfer === undefined ? null : headerOf(transfer);
   if (transfer === undefined || header === null) return;
   if (answer.index !== header.meta.index || answer.fileCrc !== header.fileCrc) return;
   if (answer.offset > header.fileBytes) return;
@@ -222,7 +247,7 @@ function acceptThrough(
   offset: number,
   now: Millis,
 ): void {
-  const isWhole = offset === transfer.file!.header!.fileBytes;
+  const isWhole = offset === headerOf(transfer)!.fileBytes;
   if (offset <= transfer.ackedBytes && !isWhole) return;
   transfer.progressAt = now;
   if (offset > transfer.sentBytes) rewind(state, transfer, offset, now);
@@ -276,10 +301,10 @@ export function watchTransfers(state: SnapshotsState, out: SnapshotsOut, now: Mi
 }
 
 function resend(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, now: Millis): void {
-  const { fileBytes } = transfer.file!.header!;
   transfer.resendAt = (now + transfer.resendMs) as Millis;
+  const fileBytes = headerOf(transfer)?.fileBytes;
   // Wait for a read in flight. Dropping it would starve a slow disk.
-  if (transfer.isReading) return;
+  if (transfer.isReading || fileBytes === undefined) return;
   transfer.resendMs = Math.min(transfer.resendMs * 2, state.config.answerTimeoutMs / 2);
   if (transfer.ackedBytes < fileBytes) rewind(state, transfer, transfer.ackedBytes, now);
   else sendChunk(out, transfer, fileBytes, new Uint8Array(0));

@@ -10,12 +10,13 @@
 import { assert } from '../../base/assert.ts';
 import type { Failure } from '../../base/errors.ts';
 import type { GroupId, LogIndex } from '../../base/units.ts';
-import type { DiskOperation } from '../disk.ts';
+import type { DiskFile, DiskOperation } from '../disk.ts';
 import { CHUNK_BYTES_LIMIT } from './message.ts';
 import { incomingTemporary, ownTemporary } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import type {
   FileWriter,
+  FullFile,
   IncomingSnapshot,
   Load,
   Pending,
@@ -94,6 +95,8 @@ export interface SnapshotsState {
   failure: Failure | null;
   /** Ordered by index. */
   readonly files: SnapshotFile[];
+  /** The group's value files as they were found when it was opened. */
+  foundValueFiles: readonly DiskFile[];
   /** Files below this index are removed once they are not being read. */
   releasedIndex: LogIndex;
   /** The index of a file, for each backup that reads one. */
@@ -131,6 +134,7 @@ export function initSnapshots(config: SnapshotsConfig): SnapshotsState {
     phase: 'closed',
     failure: null,
     files: [],
+    foundValueFiles: [],
     releasedIndex: 0 as LogIndex,
     pins: [],
     removals: [],
@@ -172,6 +176,10 @@ export function findFile(state: SnapshotsState, index: LogIndex): SnapshotFile |
 export function newestInstalled(state: SnapshotsState): SnapshotFile | null {
   return state.files.findLast((file) => file.status !== 'received') ?? null;
 }
+
+/** The file that peers and backups get for a verified snapshot. Null: it has stubs, and no export yet. */
+export const fullFileOf = ({ name, header, exported }: SnapshotFile): FullFile | null =>
+  header === null || header.hasStubs ? exported : { name, header };
 
 export const isSaving = (state: SnapshotsState): boolean => state.save !== null;
 

@@ -35,7 +35,9 @@ import {
   askToSend,
   cancelSends,
   chunkRead,
+  markDamaged,
   receiveAnswer,
+  restartTransfers,
   transferDeadline,
   watchTransfers,
 } from './send.ts';
@@ -91,7 +93,7 @@ function dispatch(
       expireIncoming(state, now);
       break;
     case 'save-begin':
-      beginSave(state, out, event.meta);
+      beginSave(state, out, event.meta, event.valueFiles);
       break;
     case 'save':
       saveBytes(state, event.bytes);
@@ -115,7 +117,14 @@ function dispatch(
       pin(state, event.index, event.isPinned);
       break;
     case 'send':
-      askToSend(state, out, event);
+      askToSend(state, out, event, now);
+      break;
+    case 'exported':
+      event.file.exported = event.exported;
+      restartTransfers(state, event.file, now);
+      break;
+    case 'unexportable':
+      markDamaged(state, out, event.file, now);
       break;
     case 'cancel-sends':
       cancelSends(state);

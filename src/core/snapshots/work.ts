@@ -20,6 +20,16 @@ export interface SnapshotFile {
   header: FileHeader | null;
   /** It replaced a file with the same index. A mark may name it, so a rejection must keep it. */
   readonly isReplacement: boolean;
+  /** The numbers of the value files that its stubs name. Null: they are not known. */
+  valueFiles: ReadonlySet<number> | null;
+  /** Only with stubs: the full snapshot that was made of it, while that exists. */
+  exported: FullFile | null;
+}
+
+/** A file that has all values of its snapshot, so that others can use it. */
+export interface FullFile {
+  readonly name: string;
+  readonly header: FileHeader;
 }
 
 export type WriterKind = 'own' | 'incoming';
@@ -71,6 +81,8 @@ export interface FileWriter {
 
 export interface Save {
   readonly meta: SnapshotMeta;
+  /** The store adds to it while it writes stubs. */
+  readonly valueFiles: ReadonlySet<number>;
   contentBytes: number;
   contentCrc: number;
 }
@@ -85,6 +97,8 @@ export interface Transfer {
   term: Term;
   /** Raft has requested it since it last ended. */
   isWanted: boolean;
+  /** The member was up at the last request. Only then is a snapshot exported for it. */
+  isHeard: boolean;
   /** The earliest start; 0 once it waits only for a free slot. */
   startAt: Millis;
   /** The file being sent; null while the transfer waits. */

@@ -1,7 +1,7 @@
 /** Carries out an operator's requests. */
 
 import { unreachable } from '../../base/assert.ts';
-import { ZERO_INDEX } from '../../base/units.ts';
+import { logIndex, ZERO_INDEX } from '../../base/units.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { findGroup, wake } from '../common.ts';
@@ -40,6 +40,9 @@ export function runAdminRequest(node: AdminView, request: AdminRequest): void {
       break;
     case 'snapshot-through':
       group.saving.backupIndex = Math.max(group.saving.backupIndex, request.index);
+      break;
+    case 'export':
+      group.saving.exportIndex = logIndex(request.index);
       break;
     case 'pin':
       pinSnapshot(node, group, request.index, request.isPinned);

@@ -13,7 +13,7 @@ import type { CommandView } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { type Command, someKey } from '../../core/commands/row.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { newRecordView, readRecord } from '../../core/engine/table/record.ts';
+import { HEAD_ONLY, newRecordView, readRecord } from '../../core/engine/table/record.ts';
 import { shardOf } from '../../core/engine/table/shard.ts';
 import { logicalBytesOf } from '../../core/engine/table/table.ts';
 import { idOf } from '../../core/features/eviction/use-counts.ts';
@@ -140,7 +140,7 @@ export class Forecast implements RequestVisitor {
     for (const { database, shards } of tables) {
       const address = database === this.#database ? shards[shardOf(hash)]!.addressOf(hash) : 0;
       if (address === 0) continue;
-      readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
+      readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record, HEAD_ONLY);
       return logicalBytesOf(this.#record, settings!.featureLevel);
     }
     return 0;

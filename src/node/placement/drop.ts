@@ -28,9 +28,10 @@ export function dropReplicas(node: PlacementView): void {
   const homes = node.placement.record?.homes;
   for (const group of node.groups.filter(({ id }) => id !== CATALOG_GROUP)) {
     const { heard } = group.route;
-    if (heard === null || homes === undefined || homes[group.id]!.includes(node.config.id))
-      continue;
-    if (isOut(group, heard) && isIdle(node, group)) drop(node, group, heard);
+    const { cold } = group.store.slab;
+    const isAway = heard !== null && homes?.[group.id]!.includes(node.config.id) === false;
+    cold.isClosing = isAway && isOut(group, heard);
+    if (cold.isClosing && cold.tasks === 0 && isIdle(node, group)) drop(node, group, heard!);
   }
 }
 

@@ -33,15 +33,17 @@ const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: []
 
 export function newStore(node: CreationView, group: GroupId): StoreState {
   const { regionBytes, expiredPerEntryMax, preimageBytesMax } = node.config;
-  const { memory, stemmers } = node.ports;
+  const { memory, stemmers, values } = node.ports;
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
   const { keyLookup } = memory;
   const config = { group, allocate, keyLookup, regionBytes, expiredPerEntryMax, preimageBytesMax };
   const audited: StoreConfig['audited'] = (id, record) => node.ports.access.audited?.(id, record);
-  return initStore(
+  const store = initStore(
     { ...config, scripts: scriptServices(node, group), stemmers, audited },
     node.storeBudget,
   );
+  if (values) store.slab.cold.readNow = (file, offset, into) => values.readNow(file, offset, into);
+  return store;
 }
 
 /** Any replica may run the scripts of an entry, and only the leader logs their lines. */

@@ -6,9 +6,10 @@ import { assert } from '../../base/assert.ts';
 import { InFlight } from '../../base/in-flight.ts';
 import type { DiskCompletion, DiskSubmission } from '../../core/disk.ts';
 import type { DiskPort } from '../../ports/disk.ts';
+import type { ValuesPort } from '../../ports/values.ts';
 
 /** Each group has its own snapshots machine, so 'snapshots' comes with a group number. */
-export type DiskUser = 'identity' | 'wal' | 'snapshots';
+export type DiskUser = 'identity' | 'wal' | 'snapshots' | 'values';
 
 export interface RoutedCompletion {
   readonly user: DiskUser;
@@ -18,10 +19,12 @@ export interface RoutedCompletion {
 
 export class DiskRouter {
   readonly #disk: DiskPort;
+  readonly #values: ValuesPort | null;
   readonly #users = new InFlight<{ user: DiskUser; group: number; ticket: number }>();
   #next = 1;
 
-  constructor(disk: DiskPort) {
+  constructor(disk: DiskPort, values: ValuesPort | null = null) {
+    this.#values = values;
     this.#disk = disk;
   }
 
@@ -29,6 +32,7 @@ export class DiskRouter {
     for (const { ticket, operation } of submissions) {
       const number = this.#next++;
       this.#users.add(number, { user, group, ticket });
+      if (operation.kind === 'remove') this.#values?.close(operation.file);
       this.#disk.submit(number, operation);
     }
   }

@@ -11,7 +11,7 @@ import { outsizedCellBytes } from '../../core/engine/collections/outsized-cell.t
 import { peekCollection, peekStream } from '../../core/engine/collections/peek.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { LARGE_BYTES, OUTSIZED_BYTES } from '../../core/engine/table/large-keys.ts';
-import { newRecordView, readRecord } from '../../core/engine/table/record.ts';
+import { HEAD_ONLY, newRecordView, readRecord } from '../../core/engine/table/record.ts';
 import { HUGE_BYTES } from '../../core/engine/table/slab.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
@@ -144,7 +144,7 @@ export class ValueSizes {
     if (table?.locate(source, at, at + bytes) !== true) return 0;
     const { slab } = table;
     const record = this.#record;
-    readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+    readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
     record.bytes = NO_BYTES;
     return record.valueBytes;
   }

@@ -7,15 +7,16 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, logIndex, millis, ZERO_INDEX } from '../../base/units.ts';
-import type { DiskCompletion } from '../../core/disk.ts';
+import { type DiskCompletion, valueFilePrefix } from '../../core/disk.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { storedBytes } from '../../core/engine/totals.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { configurationAt } from '../../core/raft/configurations.ts';
+import { findProgress } from '../../core/raft/progress.ts';
 import { isFromAbandonedHistory } from '../../core/raft/quarantine.ts';
 import type { SnapshotsEvent } from '../../core/snapshots/event.ts';
 import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/snapshots/out.ts';
-import { isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
+import { findFile, isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { failNode, findGroup, wake } from '../common.ts';
@@ -68,11 +69,13 @@ function stepLoading(node: SnapshotsView, loading: Loading, event: SnapshotsEven
   feedStore(node, storeState, out, false);
   if (out.loadDone !== null) bootLoaded(node, loading, out.loadDone);
   if (!out.opened) return;
+  storeState.slab.cold.open(files.foundValueFiles);
   if (recovered.snapshotIndex === ZERO_INDEX || recovered.isDropped === true) loading.isDone = true;
   else stepLoading(node, loading, { kind: 'load', index: recovered.snapshotIndex });
 }
 
 function bootLoaded(node: SnapshotsView, loading: Loading, done: LoadEnd): void {
+  const valueFiles = loading.storeState.loading?.valueFiles ?? null;
   const failure = done.failure ?? historyFault(loading, done) ?? endLoad(node, loading.storeState);
   const isAlone = node.roster.ids.length === 1;
   if (failure !== null && (failure.code !== 'SNAPSHOT_DAMAGED' || isAlone)) {
@@ -81,6 +84,7 @@ function bootLoaded(node: SnapshotsView, loading: Loading, done: LoadEnd): void 
   }
   // The log is intact and peers have the state, so rebuild.ts requests it.
   if (failure !== null) stepStore(node, loading.storeState, { kind: 'load-abort' });
+  else findFile(loading.files, done.index)!.valueFiles = valueFiles;
   loading.fault = failure;
   loading.isDone = true;
 }
@@ -126,6 +130,10 @@ function endLoad(node: SnapshotsView, state: StoreState): Failure | null {
   if (fault === null) return null;
   if (fault === 'TOO_NEW') return TOO_NEW;
   if (fault === 'UNKNOWN_TYPE') return UNKNOWN_TYPE;
+  if (fault === 'LACKS_VALUES') {
+    const detail = `the snapshot of group ${state.config.group} needs a file ${valueFilePrefix(state.config.group)}*.values that is missing, cut short, or marked by a file *.damaged`;
+    return { code: 'SNAPSHOT_DAMAGED', detail };
+  }
   // Only a file that has passed its CRC check gets here.
   const detail =
     `the snapshot of group ${state.config.group} is on disk as it was written, but does not load (${fault}). ` +
@@ -133,7 +141,7 @@ function endLoad(node: SnapshotsView, state: StoreState): Failure | null {
   return { code: 'SNAPSHOT_DAMAGED', detail };
 }
 
-function stepFiles(node: SnapshotsView, group: Group, event: SnapshotsEvent): void {
+export function stepFiles(node: SnapshotsView, group: Group, event: SnapshotsEvent): void {
   wake(node, group);
   const out = stepMachine(node, group.files, event);
   if (out.failed !== null) return;
@@ -291,7 +299,11 @@ function sendWanted(node: SnapshotsView, group: Group): void {
   group.install.targets = [];
   const term = group.raft.currentTerm;
   if (isLeading(group)) {
-    for (const to of wanted) stepFiles(node, group, { kind: 'send', to, term });
+    const heardSince = node.now - 2 * node.config.electionTimeoutMs;
+    for (const to of wanted) {
+      const isHeard = (findProgress(group.raft.leading!, to)?.lastContact ?? 0) >= heardSince;
+      stepFiles(node, group, { kind: 'send', to, term, isHeard });
+    }
   } else if (group.files.transfers.length > 0) {
     stepFiles(node, group, { kind: 'cancel-sends' });
   }
@@ -304,9 +316,9 @@ function isDue(node: LogSpaceView, group: Group): boolean {
   return maySnapshot(group) && (!saving.isOutOfSpace || hasSpaceAgain(node, group));
 }
 
-/** Whether a damaged file, a backup, an operator or the leader's cue (stagger.ts) asks for a snapshot. */
+/** Whether a damaged file, dead value files, a backup, an operator or the leader's cue (stagger.ts) asks for a snapshot. */
 function isAskedFor({ store: { appliedIndex }, raft: { snapshotIndex }, saving }: Group): boolean {
-  if (saving.isDamaged) return true;
+  if (saving.isDamaged || saving.freesSpace) return true;
   if (saving.backupIndex > snapshotIndex && saving.backupIndex <= appliedIndex) return true;
   return appliedIndex > snapshotIndex && (saving.isWanted || saving.cuedAfter === snapshotIndex);
 }
@@ -334,6 +346,7 @@ const hasSpaceAgain = ({ space, config }: LogSpaceView, { store }: Group): boole
 function beginSave(node: SnapshotsView, group: Group): void {
   beginPace(node, group, group.saving.isWanted || group.saving.isDamaged);
   group.saving.isWanted = false;
+  group.saving.freesSpace = false;
   group.saving.coveredBytes = group.saving.newBytes;
   group.saving.logBytesAtStart = loggedBytes(node);
   // A save that fails is tried again, so the work need not be kept for it.
@@ -342,7 +355,11 @@ function beginSave(node: SnapshotsView, group: Group): void {
   const configuration = configurationAt(group.raft, index);
   const meta = { group: group.id, index, term, configuration };
   stepStore(node, group.store, { kind: 'snapshot-begin', meta });
-  stepFiles(node, group, { kind: 'save-begin', meta });
+  stepFiles(node, group, {
+    kind: 'save-begin',
+    meta,
+    valueFiles: group.store.snapshot!.valueFiles,
+  });
   beginConfirmation(node, group);
 }
 

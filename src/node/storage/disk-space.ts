@@ -19,6 +19,8 @@
  *    one. Space for the next snapshot is not reserved: the state is on disk twice during a save,
  *    and that is no shortage.
  * 7. The log keeps dead segments for reuse only while the disk is far from short.
+ * 8. A store with value files does reserve room for its next snapshot. Only that frees the files of a
+ *    queue that drains.
  */
 
 import { type Millis, millis } from '../../base/units.ts';
@@ -109,9 +111,22 @@ export function watchDiskSpace(node: StorageView): void {
 
 function levelOf(node: StorageView): SpaceLevel {
   node.space.freeBytes = node.ports.disk.freeBytes();
-  if (node.space.freeBytes >= node.config.diskReserveBytes && !isSnapshotOutOfSpace(node))
-    return 'ample';
+  if (spareDiskBytes(node) >= 0 && !isSnapshotOutOfSpace(node)) return 'ample';
   return isSpaceGuaranteed(node, 0) ? 'short' : 'exhausted';
+}
+
+/** The free space at the last poll, less the reserve and the room of rule 8. */
+export function spareDiskBytes({
+  space,
+  config,
+  groups,
+}: Pick<LogSpaceView, 'space' | 'config' | 'groups'>): number {
+  let bytes = space.freeBytes - config.diskReserveBytes;
+  for (const { store, files } of groups) {
+    if (store.slab.cold.files.size === 0) continue;
+    bytes -= Math.max(0, storedBytes(store) - (files.own.tempFile?.writtenBytes ?? 0));
+  }
+  return bytes;
 }
 
 /** Twice the log's limit is enough for a full log and the next snapshot (rule 7). */

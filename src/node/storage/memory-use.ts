@@ -1,5 +1,6 @@
 /** What the stores of a node keep in memory and in value files. No result of apply depends on it. */
-import { storeFootprint } from '../../core/engine/table/footprint.ts';
+import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
+import { coldBytes } from '../../core/engine/totals.ts';
 import type { CommonView } from '../common.ts';
 
 export interface MemoryUse {
@@ -13,16 +14,36 @@ export interface MemoryUse {
   readonly fileBytes: number;
   /** How often a request has needed a cold value since the process started. */
   readonly coldReads: number;
+  /** Those of the cold reads that were not prefetched, so that the node has waited for the file. */
+  readonly blockingReads: number;
+  /** The value files in which the scrub has found a damaged value, and which no rebuild has replaced yet. */
+  readonly damagedFiles: number;
   /** The stores are above their budget, and no value can leave: none is left, or the disk or the feature level forbids it. */
   readonly isExhausted: boolean;
 }
 
-export function memoryUseOf({ groups, config }: CommonView): MemoryUse {
-  let memoryBytes = 0;
+const NOTHING = {
+  memoryBytes: 0,
+  coldValues: 0,
+  coldBytes: 0,
+  fileBytes: 0,
+  coldReads: 0,
+  blockingReads: 0,
+  damagedFiles: 0,
+};
+
+export function memoryUseOf({ groups }: CommonView): MemoryUse {
+  const use = { ...NOTHING };
   for (const { store } of groups) {
-    const { heldBytes, tableBytes } = storeFootprint(store);
-    memoryBytes += heldBytes + tableBytes;
+    const { cold } = store.slab;
+    use.memoryBytes += memoryBytesOf(store);
+    use.coldValues += cold.stubs;
+    use.coldBytes += coldBytes(store);
+    for (const { bytes } of cold.files.values()) use.fileBytes += bytes;
+    use.coldReads += cold.reads;
+    use.blockingReads += cold.blockingReads;
+    use.damagedFiles += cold.damagedFiles;
   }
-  const isExhausted = memoryBytes > config.storeMemoryBytesMax;
-  return { memoryBytes, coldValues: 0, coldBytes: 0, fileBytes: 0, coldReads: 0, isExhausted };
+  const isStuck = groups.every(({ store }) => store.slab.cold.isStuck);
+  return { ...use, isExhausted: isStuck && use.memoryBytes > 0 };
 }

@@ -10,17 +10,18 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type GroupId, logIndex } from '../../base/units.ts';
-import { storedBytes } from '../../core/engine/totals.ts';
+import { coldBytes, storedBytes } from '../../core/engine/totals.ts';
 import { incompletenessOf, keysByApiOf } from '../../core/features/follow/completeness.ts';
 import { type Evidence, evidenceAt, verdictOn } from '../../core/lineage.ts';
 import { isConfirmed } from '../../core/raft/lease.ts';
 import { lastIndex, stampAt, termAt } from '../../core/raft/log.ts';
 import { clusterTime } from '../../core/raft/time.ts';
-import { findFile, isSaving } from '../../core/snapshots/state.ts';
+import { findFile, fullFileOf, isSaving } from '../../core/snapshots/state.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import { stampOf } from '../../node/replication/log-clock.ts';
 import { leaderOf, servingReplica } from '../../node/route.ts';
+import { spareDiskBytes } from '../../node/storage/disk-space.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
 import type { BackupNotes } from '../audit/backups.ts';
 import type { BackupFacts } from '../facts.ts';
@@ -223,7 +224,12 @@ export class BackupRoutes {
     const index = numberIn(exchange, 'index');
     if (index === null) return malformed('the query needs an index');
     const { raft, store, files } = group;
-    const file = raft.snapshotIndex < index ? null : findFile(files, raft.snapshotIndex);
+    // An export takes long, so newer snapshots may have come meanwhile.
+    const exported = files.files.findLast(
+      (it) => it.index >= index && it.exported !== null && it.status === 'whole',
+    );
+    const file =
+      exported ?? (raft.snapshotIndex < index ? null : findFile(files, raft.snapshotIndex));
     if (file === null || file.status === 'damaged') {
       if (store.appliedIndex < index) return unavailable('this node is behind');
       const neededBytes = storedBytes(store) + node.config.diskReserveBytes;
@@ -233,13 +239,22 @@ export class BackupRoutes {
       ask({ kind: 'snapshot-through', group: group.id, index });
       return json(202, {});
     }
+    const full = fullFileOf(file);
+    if (full === null) {
+      const isUnderWay = files.pins.length > 0;
+      if (!isUnderWay && spareDiskBytes(node) < storedBytes(store) + coldBytes(store)) {
+        return refusal(503, 'DISK_FULL', 'this node has no space for a snapshot with all values');
+      }
+      ask({ kind: 'export', group: group.id, index: file.index });
+      return json(202, {});
+    }
     const { response } = exchange;
     const pin = { kind: 'pin', group: group.id, index: file.index } as const;
     ask({ ...pin, isPinned: true });
     await this.#notes.record(caller, 'SNAPSHOT', group.id);
     logAction(this.#sources.log, caller, 'backup.read', `reads the snapshot of group ${group.id}`);
     response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'application/octet-stream' });
-    const stream = createReadStream(join(directory, file.name), { highWaterMark: READ_BYTES });
+    const stream = createReadStream(join(directory, full.name), { highWaterMark: READ_BYTES });
     stream.on('data', () => this.#mayRead(caller) || response.destroy());
     // The reader notices a broken stream by its length, and asks another node.
     await pipeline(stream, response).then(

@@ -8,7 +8,7 @@
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { StoreState } from '../../core/engine/state.ts';
-import { newRecordView, readRecord } from '../../core/engine/table/record.ts';
+import { HEAD_ONLY, newRecordView, readRecord } from '../../core/engine/table/record.ts';
 import { shardOf } from '../../core/engine/table/shard.ts';
 import type { Table } from '../../core/engine/table/table.ts';
 import { DATABASES } from '../../core/types.ts';
@@ -79,7 +79,7 @@ function visit(table: Table, tally: Tally, slice: { from: number; to: number; ke
       if (high >= slice.to) return slice.to;
       // Keys with equal halves stay in one slice.
       if (keys-- <= 0 && high !== last) return high;
-      readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+      readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
       tally.add(record, table.level);
       last = high;
     }

@@ -33,6 +33,7 @@ export function claimKey(key: DraftKey, { args, database }: ListReader): boolean
 /** Whether only the value of the key's record changes, and keeps its size. */
 export function fitsRecord(key: DraftKey): boolean {
   if (key.address === 0 || !key.isInSlab || key.deadline !== key.storedDeadline) return false;
+  if (key.isCold) return false;
   const isSameType = key.value[key.valueAt] === key.type && key.type !== TYPE.LEASE;
   return isSameType && key.collection!.fitsValue(key);
 }

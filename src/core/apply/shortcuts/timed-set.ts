@@ -14,7 +14,7 @@ import type { Command } from '../../commands/row.ts';
 import { nextRevision, storeRecord } from '../../engine/changes.ts';
 import { countedBytes } from '../../engine/quota/margins.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { hasPassed, isLarge, readRecord } from '../../engine/table/record.ts';
+import { HEAD_ONLY, hasPassed, isLarge, readRecord } from '../../engine/table/record.ts';
 import { logicalBytesOf } from '../../engine/table/table.ts';
 import type { ResultLane } from '../../results.ts';
 import { KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
@@ -43,7 +43,7 @@ function set(state: StoreState, { source, at, bytes, count }: Arguments, ms: num
   const value = count === 5 ? 2 : 3;
   let addedBytes = bytes[1]! + bytes[value]! + KEY_OVERHEAD_BYTES;
   if (table.locate(source, at[1]!, at[1]! + bytes[1]!)) {
-    readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+    readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
     if (record.isTyped || hasPassed(record.deadline, logTime)) return false;
     addedBytes -= logicalBytesOf(record, table.level);
   }

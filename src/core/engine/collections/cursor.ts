@@ -4,11 +4,13 @@
  * A separator is only a key's hash or its first bytes, so inner cells have one size and own no blob.
  * If it equals that of the key which is sought, the first key of its child decides.
  */
+
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { type Budget, WORK } from '../../budget/budget.ts';
 import { type Cells, EMPTY, ORDER, type Span } from '../../commands/collection.ts';
 import type { KeyHash } from '../table/key-hash.ts';
+import { newRecordView, type RecordView, readRecord, STUB } from '../table/record.ts';
 import {
   CELL_HEAD_BYTES,
   CHILD,
@@ -77,6 +79,8 @@ export class Cursor {
   /** Keeps the compiler from removing the prefetch. */
   touched = 0;
   readonly #other = newPart();
+  /** The cold blob that was read last. */
+  #borrowed: { readonly id: number; readonly record: RecordView } | null = null;
 
   constructor(space: Workspace, order: number) {
     this.space = space;
@@ -109,6 +113,7 @@ export class Cursor {
   setRoot(root: number): void {
     this.root = root;
     this.depth = 0;
+    this.#borrowed = null;
     this.headBytes = root === 0 ? CELL_HEAD_BYTES : cellHeadOf(this.order);
   }
 
@@ -118,6 +123,7 @@ export class Cursor {
     this.key.source = NONE;
     this.value.source = NONE;
     this.#other.source = NONE;
+    this.#borrowed = null;
   }
 
   seek(rank: number): boolean {
@@ -463,8 +469,21 @@ export class Cursor {
     part.bytes = getU32(bytes, at + 4) | 0;
     part.source = pages.slab.bytesAt(address);
     part.at = pages.blobAt(address, part.bytes);
-    if (part.bytes === PAGE_BYTES) padBlob(part, pages.sizeAt(address));
+    if (pages.slab.cold.stubs > 0 && pages.sizeAt(address) >= STUB) this.#borrowBlob(part, address);
+    else if (part.bytes === PAGE_BYTES) padBlob(part, pages.sizeAt(address));
     budget.spent += PAGE_WORK / 4;
+  }
+
+  /** Commands often come back to the cell that they have just read. That counts as one read. */
+  #borrowBlob(part: Part, address: number): void {
+    const id = this.space.pages.idAt(address);
+    if (this.#borrowed?.id !== id) {
+      const record = newRecordView();
+      readRecord(part.source, this.space.pages.slab.offsetAt(address), record);
+      this.#borrowed = { id, record };
+    }
+    part.source = this.#borrowed.record.bytes;
+    part.at = this.#borrowed.record.valueAt;
   }
 }
 

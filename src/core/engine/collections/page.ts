@@ -35,7 +35,7 @@ export const IS_TRIMMED_AT = 1;
 /** The level of a page that holds a full stack of garbage.ts. */
 export const STACK_LEVEL = 255;
 /** A trimmed page lacks a multiple of so many of the zeros at its end. */
-const TRIM_BYTES = 32;
+export const TRIM_BYTES = 32;
 /**
  * A page of short cells that is about half full or more has larger steps, so that few inserts move it.
  * Short cells count enough to pay for that room. The pages of a stream may all waste a whole step, so

@@ -2,7 +2,13 @@
 import { type Span, TYPE } from '../../commands/collection.ts';
 import { STREAM_SEQUENCE } from '../../commands/value-types.ts';
 import type { StoreState } from '../state.ts';
-import { hasPassed, newRecordView, type RecordView, readRecord } from '../table/record.ts';
+import {
+  HEAD_ONLY,
+  hasPassed,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../table/record.ts';
 import { countOfSequence, countOfTyped, firstRootOfTyped, quotaOfTyped } from './typed-value.ts';
 
 export interface Peeked {
@@ -21,7 +27,7 @@ function peekRecord(state: StoreState, database: number, key: Span): RecordView 
   const table = database === 0 ? tables[0] : tables.find((each) => each.database === database);
   if (table?.locate(key.source, key.at, key.at + key.bytes) !== true) return null;
   const record = newRecordView();
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
   const time = state.fence.holdsExpiry ? 0 : state.logTime;
   return hasPassed(state.leaseClock.deadlineOf(record), time) ? null : record;
 }

@@ -11,7 +11,10 @@
  *   8 u64 the key's own deadline · 16 u64 that of the last field, if all have one · 0 stands for none
  *   24 u32 the stored fields that had expired when it was written
  */
-import { getU16, getU32, getU64 } from '../../../base/bytes.ts';
+import { assert } from '../../../base/assert.ts';
+import { getU16, getU32, getU64, putU16 } from '../../../base/bytes.ts';
+import { copyBytes } from '../../../base/copy.ts';
+import type { Span } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { getU48 } from './page.ts';
 import { cellOverheadOf, discountOf } from './quota.ts';
@@ -81,6 +84,32 @@ export function rootsOfTyped(bytes: Uint8Array, at: number): number[] {
     next += (trees & 1) !== 0 ? TREE_BYTES : SMALL_HEAD_BYTES + getU16(bytes, next + 2);
   }
   return roots;
+}
+
+/** A stub has one byte for the length of its skeleton. */
+const SKELETON = new Uint8Array(255);
+
+/**
+ * The value without the cells of its small sequences, valid until the next call. All other functions
+ * of this file give the same results for it.
+ */
+export function skeletonOf(bytes: Uint8Array, at: number): Span {
+  const trees = bytes[at + TYPED.TREES]!;
+  const { orders } = COLLECTION_TYPES[bytes[at + TYPED.TYPE]!]!;
+  const sequences = trees >= HAS_FIELD_DEADLINES ? EXPIRING_SEQUENCES : orders.length;
+  let next = firstSequenceAt(bytes, at);
+  let used = next - at;
+  assert(used + sequences * TREE_BYTES <= SKELETON.length, 'internal', 'too much metadata');
+  copyBytes(SKELETON, 0, bytes, at, used);
+  for (let n = 0; n < sequences; n++) {
+    const isSmall = (trees & (1 << n)) === 0;
+    const kept = isSmall ? SMALL_HEAD_BYTES : TREE_BYTES;
+    copyBytes(SKELETON, used, bytes, next, kept);
+    if (isSmall) putU16(SKELETON, used + 2, 0);
+    next += isSmall ? kept + getU16(bytes, next + 2) : kept;
+    used += kept;
+  }
+  return { source: SKELETON, at: 0, bytes: used };
 }
 
 const deadlineAt = (bytes: Uint8Array, at: number): number =>

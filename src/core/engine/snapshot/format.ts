@@ -66,6 +66,8 @@ export type SnapshotFault =
   | 'TOO_NEW'
   /** It is sound, but has a value of a type that this build lacks. */
   | 'UNKNOWN_TYPE'
+  /** It has a stub whose value file is missing, too short or condemned. */
+  | 'LACKS_VALUES'
   /** It belongs to another group. */
   | 'WRONG_GROUP'
   /** Its content does not match its HEAD block. */

@@ -14,11 +14,15 @@
  *                                                20  u8 status, u8 zero, u16 zero
  *                                                24  value, zero padding to 8
  *
+ * Only a node's own snapshots have stubs. A stub has bit 29 in its first word, and in place of the value:
+ * u32 value bytes, u32 CRC32C of the value, u32 file, u32 offset, and a collection's skeleton.
+ *
  * A result of more than 4 KiB is not among these. It has a block of its own, with the session's u64
  * id before it.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../../base/bytes.ts';
-import { CELL_PART_BYTES_MAX } from '../../commands/collection.ts';
+import { copyBytes } from '../../../base/copy.ts';
+import { CELL_PART_BYTES_MAX, type Span } from '../../commands/collection.ts';
 import {
   PAGES,
   SESSION_RESULT_BYTES_MAX,
@@ -28,29 +32,66 @@ import {
 } from '../../types.ts';
 import type { Session, SessionFields } from '../sessions/sessions.ts';
 import { type CachedResult, NO_VALUE } from '../sessions/window.ts';
-import { copyKeyAndValue, NO_DEADLINE, type RecordView } from '../table/record.ts';
+import {
+  copyKeyAndValue,
+  FILE_BITS,
+  NO_DEADLINE,
+  PLACE_BYTES,
+  type RecordView,
+  skeletonBytesOf,
+} from '../table/record.ts';
 import { areSafe, type BlockSink } from './format.ts';
 
 const HAS_DEADLINE = 0x8000_0000;
 const TYPED = 0x4000_0000;
+const IS_STUB = 0x2000_0000;
+const STUB_BYTES = 8 + PLACE_BYTES;
 const NOT_CACHED = 0xffff_ffff;
 const SESSION_BYTES = 40;
 const RESULT_BYTES = 24;
 
 const DATABASE_AT = 7;
 
+/** A stub must have been read with HEAD_ONLY. */
 export function putRecord(sink: BlockSink, record: RecordView, database: number): void {
   const hasDeadline = record.deadline !== NO_DEADLINE;
   const fixed = hasDeadline ? 24 : 16;
-  const at = sink.reserve(fixed + record.keyBytes + record.valueBytes);
+  const { isCold, keyBytes } = record;
+  const valueBytes = isCold ? STUB_BYTES + skeletonBytesOf(record) : record.valueBytes;
+  const at = sink.reserve(fixed + keyBytes + valueBytes);
   const { bytes } = sink;
   const flags = (hasDeadline ? HAS_DEADLINE : 0) + (record.isTyped ? TYPED : 0);
-  putU32(bytes, at, record.keyBytes + flags);
-  putU32(bytes, at + 4, record.valueBytes);
+  putU32(bytes, at, keyBytes + flags + (isCold ? IS_STUB : 0));
+  putU32(bytes, at + 4, valueBytes);
   bytes[at + DATABASE_AT] = database;
   putU64(bytes, at + 8, record.revision);
   if (hasDeadline) putU64(bytes, at + 16, record.deadline);
-  copyKeyAndValue(bytes, at + fixed, at + fixed + record.keyBytes, record);
+  const valueAt = at + fixed + keyBytes;
+  if (!isCold) {
+    copyKeyAndValue(bytes, at + fixed, valueAt, record);
+    return;
+  }
+  copyBytes(bytes, at + fixed, record.bytes, record.keyAt, keyBytes);
+  putU32(bytes, valueAt, record.valueBytes);
+  putU32(bytes, valueAt + 4, record.valueCrc);
+  copyBytes(bytes, valueAt + 8, record.bytes, record.valueAt - PLACE_BYTES, valueBytes - 8);
+}
+
+/** After `readItem` of a stub: gives `record` the length and the CRC of the value that it stands for. */
+export function readStubItem(record: RecordView) {
+  const { bytes, valueAt, valueBytes } = record;
+  record.valueBytes = getU32(bytes, valueAt);
+  record.valueCrc = getU32(bytes, valueAt + 4);
+  const place = {
+    file: getU32(bytes, valueAt + 8) & FILE_BITS,
+    offset: getU32(bytes, valueAt + 12),
+  };
+  const skeleton: Span = {
+    source: bytes,
+    at: valueAt + STUB_BYTES,
+    bytes: valueBytes - STUB_BYTES,
+  };
+  return { place, skeleton };
 }
 
 /** Decodes the record at `at` into `record`. Returns the next offset, or -1 if malformed. */
@@ -60,11 +101,14 @@ export function readItem(bytes: Uint8Array, at: number, end: number, record: Rec
   const hasDeadline = first >= HAS_DEADLINE;
   const fixed = hasDeadline ? 24 : 16;
   record.bytes = bytes;
-  record.keyBytes = first & (TYPED - 1);
+  record.keyBytes = first & (IS_STUB - 1);
+  record.isCold = (first & IS_STUB) !== 0;
   record.isTyped = (first & TYPED) !== 0;
   record.valueBytes = getU32(bytes, at + 4) & 0xff_ffff;
   const valueBytesMax = itemDatabase(bytes, at) === PAGES ? CELL_PART_BYTES_MAX : VALUE_BYTES_MAX;
   if (record.keyBytes > STORED_KEY_BYTES_MAX || record.valueBytes > valueBytesMax) return -1;
+  if (record.isCold && (record.valueBytes < STUB_BYTES || record.valueBytes > STUB_BYTES + 255))
+    return -1;
   const next = at + align8(fixed + record.keyBytes + record.valueBytes);
   if (next > end || (hasDeadline && !isSafeU64(bytes, at + 16))) return -1;
   record.revision = getU64(bytes, at + 8);

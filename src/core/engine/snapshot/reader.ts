@@ -12,21 +12,18 @@ import { getU32, getU64, isSafeU64 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { GroupId } from '../../../base/units.ts';
 import { SINCE } from '../../capabilities.ts';
+import { CELL_PART_BYTES_MAX } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { SESSION_WINDOW } from '../../types.ts';
+import { storedBytesOf } from '../cold/file-format.ts';
+import { newStub } from '../cold/stubs.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { Removals } from '../removals.ts';
 import { type Session, Sessions } from '../sessions/sessions.ts';
 import { hashOfTable } from '../table/key-hash.ts';
-import { allocateRecord } from '../table/large-records.ts';
+import { newRecord } from '../table/large-records.ts';
 import { prefetchKeys } from '../table/prefetch.ts';
-import {
-  copyKeyAndValue,
-  NO_DEADLINE,
-  newRecordView,
-  recordUnits,
-  writeRecordHead,
-} from '../table/record.ts';
+import { newRecordView } from '../table/record.ts';
 import type { Slab } from '../table/slab.ts';
 import { Table } from '../table/table.ts';
 import { contentDigest, liveKeys, logicalBytes } from '../totals.ts';
@@ -41,7 +38,14 @@ import {
   type SnapshotFault,
   type SnapshotHead,
 } from './format.ts';
-import { itemDatabase, readItem, readResult, readSession, resultsAt } from './items.ts';
+import {
+  itemDatabase,
+  readItem,
+  readResult,
+  readSession,
+  readStubItem,
+  resultsAt,
+} from './items.ts';
 
 const END_BYTES = 16;
 
@@ -60,12 +64,13 @@ export class SnapshotReader {
   readonly tables: Table[] = [];
   readonly sessions = new Sessions();
   readonly removals = new Removals();
+  /** The numbers of the value files that its stubs name. */
+  readonly valueFiles = new Set<number>();
   readonly rebuild: boolean;
   fault: SnapshotFault | null = null;
   readonly #options: ReaderOptions;
   readonly #checks: BlockChecks;
   readonly #source = newRecordView();
-  readonly #target = newRecordView();
   /** The start of an incomplete block. */
   #partial = new Uint8Array(BLOCK_HEADER_BYTES);
   #partialBytes = 0;
@@ -256,30 +261,34 @@ export class SnapshotReader {
   /** Returns false for a duplicate key. */
   #addRecord(table: Table): boolean {
     const source = this.#source;
-    const target = this.#target;
     const { slab } = this.#options;
     if (table.locate(source.bytes, source.keyAt, source.keyAt + source.keyBytes)) return false;
-    const { keyBytes, valueBytes, revision, deadline } = source;
-    const address = allocateRecord(
-      slab,
-      recordUnits(keyBytes, valueBytes, deadline !== NO_DEADLINE),
-      valueBytes,
-    );
-    target.keyBytes = keyBytes;
-    target.valueBytes = valueBytes;
-    target.revision = revision;
-    target.deadline = deadline;
-    target.isTyped = source.isTyped;
-    if (source.isTyped && !COLLECTION_TYPES[source.bytes[source.valueAt]!])
-      this.#hasUnknownType = true;
-    const valueEnd = source.valueAt + valueBytes;
-    target.valueCrc = table.ahead.hasCrcOf(source.bytes, source.valueAt, valueEnd)
+    if (source.isCold) return this.#addStub(table);
+    this.#checkType(source.valueAt);
+    const valueEnd = source.valueAt + source.valueBytes;
+    source.valueCrc = table.ahead.hasCrcOf(source.bytes, source.valueAt, valueEnd)
       ? table.ahead.crc >>> 0
       : crc32c(source.bytes, source.valueAt, valueEnd);
-    writeRecordHead(slab.blocks, address, target);
-    copyKeyAndValue(target.bytes, target.keyAt, target.valueAt, source);
-    table.store(address);
+    table.store(newRecord(slab, source));
     return true;
+  }
+
+  #addStub(table: Table): boolean {
+    const source = this.#source;
+    const { slab } = this.#options;
+    const { place, skeleton } = readStubItem(source);
+    if (source.valueBytes === 0 || source.valueBytes > CELL_PART_BYTES_MAX) return false;
+    this.#checkType(skeleton.at);
+    if (slab.cold.has(place, storedBytesOf(source))) {
+      this.valueFiles.add(place.file);
+      table.store(newStub(slab, source, place, skeleton));
+    } else this.fault = 'LACKS_VALUES';
+    return true;
+  }
+
+  #checkType(valueAt: number): void {
+    const { isTyped, bytes } = this.#source;
+    if (isTyped && !COLLECTION_TYPES[bytes[valueAt]!]) this.#hasUnknownType = true;
   }
 
   #readSessions(bytes: Uint8Array, from: number, end: number): void {

@@ -23,7 +23,13 @@ import { Sum } from '../digest.ts';
 import type { Removals } from '../removals.ts';
 import type { Session, Sessions } from '../sessions/sessions.ts';
 import { TableIterator } from '../table/iterator.ts';
-import { newRecordView, type RecordView, readRecord } from '../table/record.ts';
+import {
+  fileOfStub,
+  HEAD_ONLY,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -54,6 +60,8 @@ export class SnapshotWriter {
   /** The tables that were current at S. Later entries may have changed them. */
   readonly sources: readonly Table[];
   readonly head: SnapshotHead;
+  /** The numbers of the value files that the stubs written so far name. */
+  readonly valueFiles = new Set<number>();
   readonly #serial: number;
   readonly #sessions: Sessions;
   readonly #sessionIds: Float64Array;
@@ -109,6 +117,7 @@ export class SnapshotWriter {
     if (record.revision > this.#revisionMax(table)) return;
     if (this.#hasPassed(table)) return;
     putRecord(this.#recordSink, record, table.database);
+    if (record.isCold) this.valueFiles.add(fileOfStub(record));
     this.#written.add(table.elementOf(table.address));
     this.#recordsWritten++;
     if (this.#recordSink.bodyBytes >= BLOCK_TARGET_BYTES_MAX) this.#seal(this.#recordSink);
@@ -222,9 +231,10 @@ export class SnapshotWriter {
 
   #writeRecord(source: Table, address: number): void {
     const { slab } = source;
-    readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record, HEAD_ONLY);
     if (this.#record.revision > this.#revisionMax(source)) return;
     putRecord(this.#recordSink, this.#record, source.database);
+    if (this.#record.isCold) this.valueFiles.add(fileOfStub(this.#record));
     source.hashRecord(address);
     this.#written.add(source.elementOf(address));
     this.#recordsWritten++;

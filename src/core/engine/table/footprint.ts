@@ -13,6 +13,9 @@ import { liveKeys } from '../totals.ts';
 import { UNIT_BYTES } from './blocks.ts';
 import type { Table } from './table.ts';
 
+/** A slot has 8 bytes, and a table is about two thirds full. */
+const LOADED_KEY_BYTES = 12;
+
 export interface StoreFootprint {
   readonly keys: number;
   /** Σ(key + value). */
@@ -57,6 +60,14 @@ export function overheadPerKey(footprint: StoreFootprint): number {
   const { keys, contentBytes, regionBytes, tableBytes, bookkeepingBytes } = footprint;
   if (keys === 0) return 0;
   return (regionBytes + tableBytes + bookkeepingBytes - contentBytes) / keys;
+}
+
+/** What counts towards a node's budget of memory. A table that is being loaded counts the slots that it has used. */
+export function memoryBytesOf({ slab, tables, retired, loading }: StoreState): number {
+  let bytes = slab.heldBytes + (loading === null ? 0 : LOADED_KEY_BYTES * liveKeys(loading));
+  for (const table of tables) bytes += bytesOfTable(table);
+  for (const { table } of retired) bytes += bytesOfTable(table);
+  return bytes;
 }
 
 function bytesOfTable({ shards }: Table): number {

@@ -17,8 +17,10 @@ import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { ValueEdits } from '../value-edits.ts';
 import { UNIT_BYTES } from './blocks.ts';
 import {
+  copyKeyAndValue,
   isLarge,
   NO_DEADLINE,
+  newRecordView,
   type RecordView,
   type RecordWrite,
   readRecord,
@@ -51,6 +53,27 @@ export function allocateRecord(slab: Slab, units: number, valueBytes: number): n
   return slab.allocate(front + units) + front;
 }
 
+/** It holds nothing between calls. */
+const TARGET = newRecordView();
+const NONE = TARGET.bytes;
+
+/** Returns the address of a new record with the head, key and value of `source`. */
+export function newRecord(slab: Slab, source: RecordView): number {
+  const { keyBytes, valueBytes, deadline } = source;
+  const units = recordUnits(keyBytes, valueBytes, deadline !== NO_DEADLINE);
+  const address = allocateRecord(slab, units, valueBytes);
+  TARGET.keyBytes = keyBytes;
+  TARGET.valueBytes = valueBytes;
+  TARGET.revision = source.revision;
+  TARGET.deadline = deadline;
+  TARGET.isTyped = source.isTyped;
+  TARGET.valueCrc = source.valueCrc;
+  writeRecordHead(slab.blocks, address, TARGET);
+  copyKeyAndValue(TARGET.bytes, TARGET.keyAt, TARGET.valueAt, source);
+  TARGET.bytes = NONE;
+  return address;
+}
+
 /** The part of a store that editing a record needs. */
 interface Editing {
   readonly slab: Slab;
@@ -67,6 +90,11 @@ export function editRecord(state: Editing, address: number, edits: ValueEdits | 
   const { slab, budget } = state;
   const { record, write } = state.scratch;
   readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+  if (record.isCold) {
+    const hot = newRecord(slab, record);
+    slab.free(address);
+    return editRecord(state, hot, edits);
+  }
   const valueBytes = write.headBytes + write.tailBytes;
   const moved = makeRoom(state, address, valueBytes);
   const { bytes, valueAt, valueBytes: oldBytes } = record;

@@ -15,7 +15,7 @@ import { assert } from '../../../base/assert.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { RetiredTable, StoreState } from '../state.ts';
 import { TableIterator } from './iterator.ts';
-import { readRecord } from './record.ts';
+import { HEAD_ONLY, readRecord } from './record.ts';
 import { SHARDS } from './shard.ts';
 import type { Table } from './table.ts';
 
@@ -86,6 +86,7 @@ function freeSlice(state: StoreState, retired: RetiredTable, budget: number): nu
     const address = shard.slots[2 * retired.slot + 1]!;
     if (address === 0) continue;
     shard.slots[2 * retired.slot + 1] = 0;
+    if (retired.table.coldBytes > 0) retired.table.countStub(address, -1);
     state.slab.free(address);
     left--;
   }
@@ -119,10 +120,13 @@ function scrubSome(state: StoreState, budget: number): void {
   let left = budget;
   iterator.seek(state.scrubHigh >>> 0, 0);
   while (iterator.address !== 0 && left > 0) {
-    readRecord(slab.bytesAt(iterator.address), slab.offsetAt(iterator.address), record);
-    const crc = crc32c(record.bytes, record.valueAt, record.valueAt + record.valueBytes);
-    assert(crc === record.valueCrc, 'state-hash', 'a record does not match its checksum');
-    left -= 1 + Math.floor(record.valueBytes / SCRUB_BYTES_PER_UNIT);
+    readRecord(slab.bytesAt(iterator.address), slab.offsetAt(iterator.address), record, HEAD_ONLY);
+    // Value files have a scrub of their own (../cold/sweep.ts).
+    const hotBytes = record.isCold ? 0 : record.valueBytes;
+    const crc = crc32c(record.bytes, record.valueAt, record.valueAt + hotBytes);
+    const isIntact = record.isCold || crc === record.valueCrc;
+    assert(isIntact, 'state-hash', 'a record does not match its checksum');
+    left -= 1 + Math.floor(hotBytes / SCRUB_BYTES_PER_UNIT);
     iterator.next();
   }
   state.scrubPause = Math.floor(Math.max(0, -left) / budget);

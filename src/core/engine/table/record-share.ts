@@ -25,11 +25,14 @@ import { Element } from '../digest.ts';
 import type { Blocks } from './blocks.ts';
 import {
   CRC_AT,
+  coldLength,
   DEADLINE_BYTES,
   HAS_DEADLINE,
   HEAD_BYTES,
   KEY_BIT_16,
   REVISION_BITS,
+  STUB,
+  stubValueStart,
   TYPED,
   valueStart,
 } from './record.ts';
@@ -51,6 +54,7 @@ export class RecordShare {
   isTyped = false;
   isLease = false;
   hasDeadline = false;
+  isCold = false;
   /** Only with `isTyped`. The other two only with this one. */
   hasFieldDeadlines = false;
   hasOwnDeadline = false;
@@ -73,9 +77,13 @@ export class RecordShare {
     const second = view.getInt32(at + 4, true);
     const top = first >>> 24;
     const keyBytes = (second & 0xffff) | ((top & KEY_BIT_16) << 11);
-    const valueBytes = first & 0xff_ffff;
+    let valueBytes = first & 0xff_ffff;
     const isTyped = (top & TYPED) !== 0;
     const hasDeadline = (top & HAS_DEADLINE) !== 0;
+    const keyEnd = at + HEAD_BYTES + (hasDeadline ? DEADLINE_BYTES : 0) + keyBytes;
+    const isCold = valueBytes >= STUB;
+    const stubAt = isCold ? stubValueStart(keyEnd, isTyped) : 0;
+    if (isCold) valueBytes = coldLength(this.#blocks.bytesAt(address), stubAt, valueBytes);
     const words = WORDS;
     let count = 0;
     words[count++] = hashHigh;
@@ -98,9 +106,9 @@ export class RecordShare {
     this.isTyped = isTyped;
     this.isLease = false;
     this.hasDeadline = hasDeadline;
+    this.isCold = isCold;
     if (!isTyped) return;
-    const keyAt = at + HEAD_BYTES + (hasDeadline ? DEADLINE_BYTES : 0);
-    this.#readTyped(address, valueStart(keyAt + keyBytes, valueBytes), keyBytes);
+    this.#readTyped(address, isCold ? stubAt : valueStart(keyEnd, valueBytes), keyBytes);
   }
 
   /** No record of the catalog has a deadline. */

@@ -10,12 +10,22 @@
  *  16  only with a deadline: u64 deadline, u32 place in the shard's expiry heap
  *   .  key, value; a large value starts at the next multiple of 16
  *
+ * A *stub* stands for a record whose value is in a file (../cold/values.ts). It has the same head and
+ * key, except that STUB replaces the upper two bits of the length. Those go into the upper two bits of
+ * the file's number. After the key come:
+ *
+ *   a string       u32 file, u32 offset
+ *   a collection   from the next multiple of 16: u8 zero, u8 bytes of the skeleton, u32 file,
+ *                  u32 offset, the skeleton (../cold/stubs.ts)
+ *
  * 1. The record omits the hash. It follows from the key, and the slot holds its upper half.
  * 2. In memory only. Snapshots have a layout of their own (docs/internals/formats/snapshot.md).
  * 3. Because a large value is aligned, a head of any size fits before it (large-records.ts).
+ * 4. The native reader takes a stub for a large value, and the zero for the wrong type. So it leaves
+ *    every read of a cold value to the core.
  */
 import { assert } from '../../../base/assert.ts';
-import { getU16, joinU64, putU16, putU32 } from '../../../base/bytes.ts';
+import { getU16, getU32, joinU64, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { TYPE } from '../../commands/collection.ts';
 import { STORED_KEY_BYTES_MAX } from '../../types.ts';
@@ -43,6 +53,30 @@ export const isLarge = (valueBytes: number): boolean => valueBytes >= LARGE_VALU
 export const valueStart = (keyEnd: number, valueBytes: number): number =>
   valueBytes < LARGE_VALUE_BYTES ? keyEnd : (keyEnd + UNIT_BYTES - 1) & -UNIT_BYTES;
 
+/** No value is this long, so these two bits of the length mark a stub. */
+export const STUB = 0xc0_0000;
+export const PLACE_BYTES = 8;
+export const FILE_BITS = 0x3fff_ffff;
+
+/** The length of a stub's value, from the length in its head and from the place before `valueAt`. */
+export const coldLength = (bytes: Uint8Array, valueAt: number, length: number): number =>
+  (length - STUB) | ((bytes[valueAt - PLACE_BYTES + 3]! & 0xc0) << 16);
+
+/** Where a stub's skeleton starts, if the key ends at `keyEnd`. Its place stands before that. */
+export const stubValueStart = (keyEnd: number, isTyped: boolean): number =>
+  isTyped ? ((keyEnd + UNIT_BYTES - 1) & -UNIT_BYTES) + 2 + PLACE_BYTES : keyEnd + PLACE_BYTES;
+
+/** These three take a stub that was read with HEAD_ONLY. */
+export const fileOfStub = ({ bytes, valueAt }: RecordView): number =>
+  getU32(bytes, valueAt - PLACE_BYTES) & FILE_BITS;
+export const offsetOfStub = ({ bytes, valueAt }: RecordView): number =>
+  getU32(bytes, valueAt - PLACE_BYTES + 4);
+export const skeletonBytesOf = ({ bytes, valueAt, isTyped }: RecordView): number =>
+  isTyped ? bytes[valueAt - PLACE_BYTES - 1]! : 0;
+
+/** For each region of a slab, who fetches the values of its stubs. So a record's bytes suffice to read it. */
+export const LENDERS = new WeakMap<Uint8Array, { borrow(stub: RecordView): void }>();
+
 /** The `deadline` of a record that never expires. */
 export const NO_DEADLINE = Number.POSITIVE_INFINITY;
 
@@ -61,6 +95,11 @@ export function unitsOfRecord(bytes: Uint8Array, at: number): number {
   const fixed = (top & HAS_DEADLINE) === 0 ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES;
   const keyBytes = bytes[at + 4]! | (bytes[at + 5]! << 8) | ((top & KEY_BIT_16) << 11);
   const valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
+  if (valueBytes >= STUB) {
+    const start = stubValueStart(fixed + keyBytes, (top & TYPED) !== 0);
+    const skeletonBytes = (top & TYPED) === 0 ? 0 : bytes[at + start - PLACE_BYTES - 1]!;
+    return Math.ceil((start + skeletonBytes) / UNIT_BYTES);
+  }
   const valueAt = valueStart(fixed + keyBytes, valueBytes);
   return Math.ceil((valueAt + valueBytes) / UNIT_BYTES);
 }
@@ -79,6 +118,8 @@ export interface RecordView {
   valueCrc: number;
   /** The value is no string, but a collection (collections/typed-value.ts). */
   isTyped: boolean;
+  /** The record is a stub. `bytes` is then a borrowed copy, unless only the head was read. */
+  isCold: boolean;
 }
 
 export const isLease = ({ isTyped, bytes, valueAt }: RecordView): boolean =>
@@ -98,11 +139,18 @@ export function newRecordView(): RecordView {
     deadline: NO_DEADLINE,
     valueCrc: 0,
     isTyped: false,
+    isCold: false,
   };
 }
 
-/** It passes no deadline or CRC between functions: V8 would box it, unless it inlines the call. */
-export function readRecord(bytes: Uint8Array, at: number, view: RecordView): void {
+/** For a caller that needs no more of a value than its length, and of a collection its skeleton. */
+export const HEAD_ONLY = true;
+
+/**
+ * Without HEAD_ONLY, it waits for the disk if the value is cold.
+ * It passes no deadline or CRC between functions: V8 would box it, unless it inlines the call.
+ */
+export function readRecord(bytes: Uint8Array, at: number, view: RecordView, isHeadOnly = false) {
   const top = bytes[at + 3]!;
   const keyBytes = bytes[at + 4]! | (bytes[at + 5]! << 8) | ((top & KEY_BIT_16) << 11);
   const valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
@@ -121,6 +169,11 @@ export function readRecord(bytes: Uint8Array, at: number, view: RecordView): voi
   view.revision = joinU64(revisionHigh, wordAt(bytes, at + 8) >>> 0);
   view.isTyped = (top & TYPED) !== 0;
   view.valueCrc = wordAt(bytes, at + CRC_AT) >>> 0;
+  view.isCold = valueBytes >= STUB;
+  if (valueBytes < STUB) return;
+  view.valueAt = stubValueStart(keyAt + keyBytes, view.isTyped);
+  view.valueBytes = coldLength(bytes, view.valueAt, valueBytes);
+  if (!isHeadOnly) LENDERS.get(bytes)!.borrow(view);
 }
 
 const wordAt = (bytes: Uint8Array, at: number): number =>

@@ -19,11 +19,14 @@
  * every overwrite, not only when sizes change. Coarse size classes would waste up to a quarter of
  * each record.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { getU32, putU32 } from '../../../base/bytes.ts';
 import type { KeyLookup } from '../../../base/key-lookup.ts';
+import { ColdValues } from '../cold/values.ts';
 import { grownBytes, grownInt32, grownWords } from '../grown.ts';
 import { BLOCK_BYTES, BLOCK_UNITS, Blocks, UNIT_BYTES } from './blocks.ts';
+import { LENDERS } from './record.ts';
 
 const PAGE_BLOCKS = 16;
 export const PAGE_UNITS = PAGE_BLOCKS * BLOCK_UNITS;
@@ -41,6 +44,9 @@ const LEVELS = 4;
 const SLACK_UNITS = 4 * PAGE_UNITS;
 const SPARSE_SHARE = 16;
 
+/** One step of the hand passes at most so many blocks. */
+const HAND_BLOCKS_MAX = 64;
+
 const CACHE_LINE = 64;
 
 /** Bytes per block in the metadata arrays of Slab and Blocks. */
@@ -56,6 +62,9 @@ function classOf(units: number): number {
 
 export class Slab {
   readonly blocks: Blocks;
+  readonly cold = new ColdValues();
+  /** The block that `nextRecords` visits next. It is 0 between two laps. */
+  hand = 0;
   readonly #regions: readonly Uint8Array[];
   readonly #slotUnits = new Uint16Array(CLASSES);
   readonly #pageSlots = new Uint16Array(CLASSES);
@@ -64,7 +73,7 @@ export class Slab {
   readonly #freeSlots = new Int32Array(CLASSES);
   // #pageOffset holds each block's distance from the start of its page or run. The other arrays
   // are indexed by a page's first block: size class (0: a dedicated run), slots in use, slots ever
-  // used, first free slot, list links.
+  // used, first free slot, list links. For a run, #slotsEverUsed is one more than its record's unit.
   #pageOffset = new Uint8Array(0);
   #class = new Uint8Array(0);
   #live = new Uint16Array(0);
@@ -91,7 +100,12 @@ export class Slab {
     regionBytes: number,
     keyLookup: KeyLookup | null = null,
   ) {
-    this.blocks = new Blocks(allocate, regionBytes, keyLookup);
+    const allocateRegion = (bytes: number): Uint8Array => {
+      const region = allocate(bytes);
+      LENDERS.set(region, this.cold);
+      return region;
+    };
+    this.blocks = new Blocks(allocateRegion, regionBytes, keyLookup);
     this.#regions = this.blocks.regions;
     for (let sizeClass = 1; sizeClass < CLASSES; sizeClass++) {
       const slots =
@@ -162,6 +176,31 @@ export class Slab {
     else this.#freeSlot(address, page, sizeClass);
   }
 
+  /** Tells where a record starts, in case it has a run of its own. */
+  noteRecord(address: number): void {
+    const start = this.runStart(address);
+    if (this.#class[start >>> 8] === 0) this.#slotsEverUsed[start >>> 8] = 1 + address - start;
+  }
+
+  /** Moves the hand, and returns the records of the page or run that it passes, unless they are smaller. */
+  nextRecords(unitsMin: number): number[] {
+    const blocks = Math.min(this.blocks.blockLimit, this.#class.length);
+    const end = Math.min(blocks, this.hand + HAND_BLOCKS_MAX);
+    const records: number[] = [];
+    while (this.hand < end && records.length === 0) {
+      const page = this.hand++;
+      const used = this.#slotsEverUsed[page]!;
+      const units = this.#slotUnits[this.#class[page]!]!;
+      if (used > 0 && units === 0) records.push(page * BLOCK_UNITS + used - 1);
+      for (let slot = 0; slot < used && units >= unitsMin; slot++) {
+        const address = page * BLOCK_UNITS + slot * units;
+        if (this.bytesAt(address)[this.offsetAt(address) + 3]! >= IN_USE) records.push(address);
+      }
+    }
+    if (this.hand >= blocks) this.hand = 0;
+    return records;
+  }
+
   /** Whether enough space is free to make compaction worthwhile. */
   isFragmented(): boolean {
     if (this.#victim !== 0) return true;
@@ -218,6 +257,7 @@ export class Slab {
   }
 
   #freeRun(block: number): void {
+    this.#slotsEverUsed[block] = 0;
     this.usedUnits -= this.blocks.runLength(block) * BLOCK_UNITS;
     this.largeRecords--;
     if (this.blocks.runLength(block) * BLOCK_BYTES >= HUGE_BYTES) this.hugeRecords--;
@@ -297,6 +337,7 @@ export class Slab {
     this.#freeSlots[sizeClass]! -= this.#pageSlots[sizeClass]!;
     this.freeUnits -= this.#pageSlots[sizeClass]! * this.#slotUnits[sizeClass]!;
     this.#class[page] = 0;
+    this.#slotsEverUsed[page] = 0;
     this.blocks.free(page);
   }
 

@@ -28,8 +28,10 @@ import { type KeyHash, PageHash } from './key-hash.ts';
 import { LARGE_BYTES, LargeKeys } from './large-keys.ts';
 import { LookAhead } from './look-ahead.ts';
 import {
+  HEAD_ONLY,
   hasPassed,
   isLease,
+  LARGE_VALUE_BYTES,
   NO_DEADLINE,
   newRecordView,
   type RecordView,
@@ -86,6 +88,8 @@ export class Table {
   /** Rule 4. It leaves out a record between `openRecord` and `closeRecord`. */
   #discountBytes = 0;
   typedKeys = 0;
+  /** The length of the values that are in files. */
+  coldBytes = 0;
   leaseKeys = 0;
   heldElements = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
@@ -380,7 +384,7 @@ export class Table {
     shard.slots[2 * this.slot + 1] = to;
     this.address = to;
     this.pageAddresses?.forget(this.hashHigh);
-    readRecord(this.slab.bytesAt(to), this.slab.offsetAt(to), this.#record);
+    readRecord(this.slab.bytesAt(to), this.slab.offsetAt(to), this.#record, HEAD_ONLY);
     if (this.#record.deadline !== NO_DEADLINE) {
       this.#deadlinesOf(isLease(this.#record)).moved(shardOf(this.hashHigh), from, to);
     }
@@ -503,6 +507,17 @@ export class Table {
     if (isTyped) this.#countTyped(sign);
     if (storedBytes >= LARGE_BYTES) this.largeKeys.count(this.slab, address, storedBytes, sign);
     this.meter?.count(this, address, sign);
+    if (storedBytes >= LARGE_VALUE_BYTES && sign > 0) this.slab.noteRecord(address);
+    if (this.#share.isCold) this.countStub(address, sign);
+  }
+
+  /** Counts the record as gained (1) or lost (-1) if it is a stub. */
+  countStub(address: number, sign: number): void {
+    const record = this.#record;
+    readRecord(this.slab.bytesAt(address), this.slab.offsetAt(address), record, HEAD_ONLY);
+    if (!record.isCold) return;
+    this.coldBytes += sign * record.valueBytes;
+    this.slab.cold.count(record, sign);
   }
 
   #countTyped(sign: number): void {

@@ -4,7 +4,7 @@
  */
 import { ABSENT_SINCE } from '../../transaction.ts';
 import type { StoreState } from '../state.ts';
-import { readRecord } from '../table/record.ts';
+import { HEAD_ONLY, readRecord } from '../table/record.ts';
 import type { DraftKey } from './draft-key.ts';
 
 const namesAbsence = ({ removals }: StoreState, key: DraftKey, wanted: number): boolean =>
@@ -19,7 +19,7 @@ export function hasRevision(state: StoreState, key: DraftKey, wanted: number): b
   // A CHECK among the commands may follow a flush, whose keys are not noted before the commit.
   if (draft.isFlushed(key.database)) return false;
   if (key.wasExpired) {
-    readRecord(slab.bytesAt(key.address), slab.offsetAt(key.address), scratch.record);
+    readRecord(slab.bytesAt(key.address), slab.offsetAt(key.address), scratch.record, HEAD_ONLY);
     if (scratch.record.revision > since) return false;
   }
   return !removals.mayBeWrittenAfter(key.database, key.hashHigh, since);

@@ -23,7 +23,7 @@ import { TX_RESULT_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
-import { NO_DEADLINE } from '../table/record.ts';
+import { HEAD_ONLY, NO_DEADLINE } from '../table/record.ts';
 import type { Draft } from './draft.ts';
 import { DraftGroup } from './draft-group.ts';
 import type { DraftKey } from './draft-key.ts';
@@ -272,7 +272,7 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   typeOf(args: Arguments, word: number): number | null {
-    const key = this.#find(args, word);
+    const key = this.#find(args, word, HEAD_ONLY);
     return key.exists ? key.type : null;
   }
 
@@ -293,8 +293,8 @@ export class StoreCall implements Translation, KeySpace {
     return hash.low | 0;
   }
 
-  #find({ source, at, bytes }: Arguments, word: number): DraftKey {
-    return this.#draft.find(source, at[word]!, bytes[word]!, this.#draft.database);
+  #find({ source, at, bytes }: Arguments, word: number, isHeadOnly = false): DraftKey {
+    return this.#draft.find(source, at[word]!, bytes[word]!, this.#draft.database, isHeadOnly);
   }
 
   catalog(name: Uint8Array): StringKey {

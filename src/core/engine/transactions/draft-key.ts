@@ -27,6 +27,10 @@ export class DraftKey {
   collection: OpenCollection | null = null;
   /** `value` is a region of the slab, which the commit may overwrite. */
   isInSlab = false;
+  /** Its record is a stub, so `value` only counts as a region of the slab. It is a borrowed copy. */
+  isCold = false;
+  /** Nothing is borrowed yet, and `value` has only a collection's skeleton. A changed key ignores it. */
+  isUnread = false;
   /** The key whose record holds this large value. The commit reuses it for this key alone. */
   origin: DraftKey | null = null;
   /** 0 if the key does not exist. */
@@ -59,6 +63,8 @@ export function makeMissing(key: DraftKey): void {
   key.logicalBytes = 0;
   key.storedBytes = 0;
   key.address = 0;
+  key.isCold = false;
+  key.isUnread = false;
   key.isChanged = false;
   key.wasExpired = false;
 }

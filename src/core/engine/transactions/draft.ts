@@ -40,7 +40,14 @@ import type { Notifier } from '../notifier.ts';
 import { workBytesMaxOf } from '../quota/request-memory.ts';
 import { removalId } from '../removals.ts';
 import type { StoreState } from '../state.ts';
-import { isLarge, isLease, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
+import {
+  HEAD_ONLY,
+  isLarge,
+  isLease,
+  NO_DEADLINE,
+  newRecordView,
+  readRecord,
+} from '../table/record.ts';
 import { logicalBytesOf, type Table } from '../table/table.ts';
 import type { ChangeBuckets } from './change-buckets.ts';
 import { DraftKey, isNamed, makeMissing } from './draft-key.ts';
@@ -50,6 +57,7 @@ import { PHASE } from './progress.ts';
 const NONE = new Uint8Array(0);
 /** The work of visiting one key object. */
 const VISIT_WORK = 8 * WORK.STEP;
+const BORROWED_BYTES_MAX = 32 * 1024 * 1024;
 
 export class Draft {
   /** The database that steps act on. */
@@ -125,6 +133,9 @@ export class Draft {
   readonly #tableKeys = new Uint32Array(TABLES);
   #counted = 0;
   readonly #record = newRecordView();
+  /** The keys with a borrowed value, and the length of those values. */
+  readonly #borrowed: DraftKey[] = [];
+  borrowedBytes = 0;
 
   readonly budget: Budget;
 
@@ -199,7 +210,7 @@ export class Draft {
   hold(): boolean {
     if (this.#index.count !== 1) return false;
     const key = this.#keys[0]!;
-    if (!key.exists || !key.isInSlab || key.type === TYPE.LEASE) return false;
+    if (!key.exists || !key.isInSlab || key.isCold || key.type === TYPE.LEASE) return false;
     if (key.type !== TYPE.STRING && this.#collections?.hold(key) !== true) return false;
     key.isCarried = true;
     key.isChanged = false;
@@ -226,6 +237,7 @@ export class Draft {
       key.collection = null;
       key.isCarried = false;
     }
+    if (this.borrowedBytes > 0) this.#forgetBorrowed();
     this.#collections?.end();
     this.notifier?.endRequest();
     this.#state?.pages.rollBack();
@@ -248,6 +260,7 @@ export class Draft {
     key.value = NONE;
     key.origin = null;
     key.collection = null;
+    if (this.borrowedBytes > 0) this.#forgetBorrowed();
     this.#collections?.release();
     this.#index.clear();
     this.#record.bytes = NONE;
@@ -257,8 +270,8 @@ export class Draft {
     return (this.flushed & (1 << database)) !== 0;
   }
 
-  /** The key in `bytes`, which must not change until `end`. */
-  find(bytes: Uint8Array, keyAt: number, keyBytes: number, database: number): DraftKey {
+  /** The key in `bytes`, which must not change until `end`. With HEAD_ONLY, its value may be unread. */
+  find(bytes: Uint8Array, keyAt: number, keyBytes: number, database: number, isHeadOnly = false) {
     const first = this.#keys[0];
     const isHeld = first?.isCarried === true && first.key === bytes && first.keyAt === keyAt;
     if (isHeld && first.keyBytes === keyBytes && first.database === database) {
@@ -270,17 +283,47 @@ export class Draft {
       const key = this.#keys[row]!;
       const isCandidate = key.keyBytes === keyBytes && key.database === database;
       if (!isCandidate || !isNamed(key, bytes, keyAt)) continue;
+      if (key.isUnread && !isHeadOnly) this.borrow(key);
       return key.isCarried ? this.#takeOver(key) : key;
     }
     const key = this.#newKey(table, bytes, keyAt, keyBytes);
     if (isStored) this.#load(table, key);
+    if (key.isUnread && !isHeadOnly) this.borrow(key);
     return key;
+  }
+
+  /** Fetches the value of a key that `isUnread`. */
+  borrow(key: DraftKey): void {
+    key.isUnread = false;
+    if (key.isChanged) return;
+    this.#readValue(key, !HEAD_ONLY);
+    this.#borrowed.push(key);
+    this.borrowedBytes += key.valueBytes;
+  }
+
+  /** Drops the copies that no later command needs, so that a request cannot borrow more than the memory. */
+  returnBorrowed(): void {
+    if (this.borrowedBytes < BORROWED_BYTES_MAX) return;
+    this.borrowedBytes = 0;
+    for (const key of this.#borrowed.splice(0)) {
+      if (!key.isCold || key.isChanged || key.collection !== null) continue;
+      this.#readValue(key, HEAD_ONLY);
+      key.isUnread = true;
+    }
+  }
+
+  #readValue(key: DraftKey, isHeadOnly: boolean): void {
+    const { slab } = this.#state!;
+    readRecord(slab.bytesAt(key.address), slab.offsetAt(key.address), this.#record, isHeadOnly);
+    key.value = this.#record.bytes;
+    key.valueAt = this.#record.valueAt;
   }
 
   /** Call it after each command that runs from its words. */
   endCommand(): void {
     this.#collections?.endCommand();
     this.notifier?.endCommand();
+    if (this.borrowedBytes > 0) this.returnBorrowed();
   }
 
   countLookup(key: DraftKey): void {
@@ -406,6 +449,11 @@ export class Draft {
     if (deadline < this.earliestDeadline) this.earliestDeadline = deadline;
   }
 
+  #forgetBorrowed(): void {
+    this.#borrowed.length = 0;
+    this.borrowedBytes = 0;
+  }
+
   #discard(key: DraftKey): void {
     if (key.type !== TYPE.STRING || key.collection !== null) this.collections.discard(key);
   }
@@ -479,7 +527,7 @@ export class Draft {
   /** Fills `key` from the record that the table located last. */
   #load({ slab, address, leaseClock, level }: Table, key: DraftKey): void {
     const record = this.#record;
-    readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
     key.logicalBytes = logicalBytesOf(record, level);
     key.storedBytes = key.logicalBytes;
     // No call takes or returns the deadline of an ordinary key, because V8 would box it.
@@ -502,6 +550,8 @@ export class Draft {
     key.valueAt = record.valueAt;
     key.valueBytes = record.valueBytes;
     key.isInSlab = true;
+    key.isCold = record.isCold;
+    key.isUnread = record.isCold;
     if (record.isTyped) key.type = record.bytes[record.valueAt]!;
     if (isLarge(record.valueBytes)) key.origin = key;
     key.revision = record.revision;

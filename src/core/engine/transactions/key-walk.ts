@@ -5,7 +5,7 @@ import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget/budget.ts';
 import { KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { type Hashed, type Records, TableIterator } from '../table/iterator.ts';
-import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
+import { HEAD_ONLY, hasPassed, newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import { BUCKETED_CHANGES_MIN, BUCKETS, bucketOf, ChangeBuckets } from './change-buckets.ts';
 import type { Draft } from './draft.ts';
@@ -33,7 +33,7 @@ export function countUnexpired({ table, logTime, budget }: Draft, shard: number)
   const record = newRecordView();
   let outliving = 0;
   for (const address of table.shards[shard]!.expiry.expired(logTime)) {
-    readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
     if (!hasPassed(leaseClock.deadlineOf(record), logTime)) outliving++;
   }
   budget.spent += WORK.CELL * expired;
@@ -149,7 +149,7 @@ export class KeyWalk implements Hashed {
     const table = this.#table;
     const { address } = this.#records;
     if (address === 0) return false;
-    readRecord(table.slab.bytesAt(address), table.slab.offsetAt(address), this.#record);
+    readRecord(table.slab.bytesAt(address), table.slab.offsetAt(address), this.#record, HEAD_ONLY);
     if (isHashed) table.hashRecord(address);
     this.#draft.budget.spent += this.#record.keyBytes;
     return true;

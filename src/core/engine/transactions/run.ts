@@ -33,6 +33,11 @@ import { PHASE, RUN } from './progress.ts';
 
 const NONE = new Uint8Array(0);
 const PREFETCHED_STEPS_MIN = 4;
+/** 1 for the operations that never look at the value that a key has. */
+const NEEDS_NO_VALUE = new Uint8Array(256);
+for (const operation of [TX.CHECK, TX.LENGTH, TX.TTL, TX.EXPIRE_TIME, TX.SET, TX.DELETE]) {
+  NEEDS_NO_VALUE[operation] = 1;
+}
 
 /**
  * Starts the TRANSACTION or READ that `view` describes. The caller sets the times in
@@ -206,7 +211,11 @@ function continueCopy(context: TxContext): boolean {
 /** Returns false if the command's condition does not hold. */
 function runOnKey(context: TxContext): boolean {
   const { command, draft, rows } = context;
-  const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
+  const { bytes, keyAt, keyBytes, operation, condition } = command;
+  const comparesValue = condition === CONDITION.EQUALS || condition === CONDITION.DIFFERS;
+  const isHeadOnly = !comparesValue && NEEDS_NO_VALUE[operation] === 1;
+  if (draft.borrowedBytes > 0 && !context.progress.isWords) draft.returnBorrowed();
+  const key = draft.find(bytes, keyAt, keyBytes, draft.database, isHeadOnly);
   if (!holds(context, key)) {
     rows.push(STATUS.CONDITION_FAILED, reportedRevision(draft.store, key, command.second));
     return false;

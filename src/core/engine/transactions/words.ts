@@ -19,6 +19,7 @@ import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { RECORD_SLACK_BYTES } from '../quota/margins.ts';
 import type { StoreState } from '../state.ts';
+import { HEAD_ONLY } from '../table/record.ts';
 import { hasRevision, reportedRevision } from './absence.ts';
 import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
@@ -146,7 +147,7 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
       progress.subscribers = list.bytes.subarray(list.keyAt, list.keyAt + list.keyBytes);
       continue;
     }
-    const key = draft.find(list.bytes, list.keyAt, list.keyBytes, list.database);
+    const key = draft.find(list.bytes, list.keyAt, list.keyBytes, list.database, HEAD_ONLY);
     if (list.kind === CONDITION_KIND.OBSERVED) {
       key.isObserved = true;
       progress.observed.push(key);

@@ -12,7 +12,12 @@
  */
 
 import type { StoreState } from '../../engine/state.ts';
-import { newRecordView, type RecordView, readRecord } from '../../engine/table/record.ts';
+import {
+  HEAD_ONLY,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../../engine/table/record.ts';
 import { logicalBytesOf, type Meter, type Table } from '../../engine/table/table.ts';
 import { DATABASES } from '../../types.ts';
 import type { Cache, Eviction } from './eviction.ts';
@@ -120,7 +125,7 @@ export class Census implements Meter {
 
   count(table: Table, address: number, sign: number): void {
     const { slab, database, level } = table;
-    readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record, HEAD_ONLY);
     if (!mayEvict(this.#cache.eviction!, table, this.#record)) return;
     const bytes = sign * logicalBytesOf(this.#record, level);
     this.#metered![database]! += bytes;

@@ -12,7 +12,7 @@ import { dropStoredTrees, nextRevision, removeRecord, storeRecord } from '../../
 import { select } from '../../engine/databases.ts';
 import { isClosed } from '../../engine/fence.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { hasPassed, NO_DEADLINE, readRecord } from '../../engine/table/record.ts';
+import { HEAD_ONLY, hasPassed, NO_DEADLINE, readRecord } from '../../engine/table/record.ts';
 import { CATALOG, STATUS } from '../../types.ts';
 import { cacheOf, type Eviction, EXHAUSTED_RECORD, renewEviction } from './eviction.ts';
 import {
@@ -56,7 +56,7 @@ function locateVictim(state: StoreState, { scope }: Eviction, bytes: Uint8Array,
   const { record } = state.scratch;
   state.budget.spent += WORK.KEY / 2;
   if (!table.locate(bytes, keyAt, keyAt + keyBytesAt(bytes, at))) return false;
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
   // An expired key is left to expiry, so that its event says expired and not evicted.
   if (hasPassed(record.deadline, state.logTime)) return false;
   return record.revision === revisionAt(bytes, at) && scope.allows(database, record);

@@ -7,6 +7,7 @@
  */
 import type { StoreState } from '../../engine/state.ts';
 import {
+  HEAD_ONLY,
   hasPassed,
   newRecordView,
   type RecordView,
@@ -109,7 +110,7 @@ export class Sweep {
 
   #read(address: number): RecordView {
     const { slab } = this.#state;
-    readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record, HEAD_ONLY);
     return this.#record;
   }
 

@@ -2,7 +2,12 @@
  * Visits the records of some tables in the order of hashes, a slice at a time. The tables may change
  * between slices. A key that stays is visited exactly once.
  */
-import { newRecordView, type RecordView, readRecord } from '../../engine/table/record.ts';
+import {
+  HEAD_ONLY,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../../engine/table/record.ts';
 import { SHARDS, shardOf } from '../../engine/table/shard.ts';
 import type { Table } from '../../engine/table/table.ts';
 
@@ -55,7 +60,7 @@ export class Walk {
     for (let at = 2 * shard.home(from); at < slots.length && slots[at]! < to; at += 2) {
       const address = slots[at + 1]!;
       if (address === 0 || slots[at]! < from) continue;
-      readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
+      readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record, HEAD_ONLY);
       work += this.#visit(this.#record, database, table);
     }
     return work;

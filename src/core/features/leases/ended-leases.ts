@@ -18,7 +18,13 @@ import { select } from '../../engine/databases.ts';
 import { reportReleased } from '../../engine/reports.ts';
 import type { Dependents } from '../../engine/roles.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { hasPassed, isLease, type RecordView, readRecord } from '../../engine/table/record.ts';
+import {
+  HEAD_ONLY,
+  hasPassed,
+  isLease,
+  type RecordView,
+  readRecord,
+} from '../../engine/table/record.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import { EXPIRY, TX } from '../../transaction.ts';
 import { revisionIn } from './leases.ts';
@@ -122,7 +128,7 @@ export class EndedLeases implements Dependents {
     const { record } = state.scratch;
     state.budget.spent += WORK.KEY + name.length;
     if (table.locate(name, 0, name.length)) {
-      readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+      readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
       if (record.revision === revision && !isLease(record)) {
         const isExpiry =
           kind === CHANGE.EXPIRE || hasPassed(state.leaseClock.deadlineOf(record), state.logTime);

@@ -2,7 +2,7 @@ import { assert } from '../../../base/assert.ts';
 import { storedSpace } from '../../engine/collections/stored-space.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { TableIterator } from '../../engine/table/iterator.ts';
-import { newRecordView, readRecord } from '../../engine/table/record.ts';
+import { HEAD_ONLY, newRecordView, readRecord } from '../../engine/table/record.ts';
 import { startsWith } from './declared.ts';
 import { indexesOf } from './key-indexes.ts';
 import { NameTree } from './name-tree.ts';
@@ -18,7 +18,12 @@ export function checkIndexes(state: StoreState): void {
     if (table === undefined) continue;
     const walk = new TableIterator(table);
     for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-      readRecord(table.slab.bytesAt(walk.address), table.slab.offsetAt(walk.address), record);
+      readRecord(
+        table.slab.bytesAt(walk.address),
+        table.slab.offsetAt(walk.address),
+        record,
+        HEAD_ONLY,
+      );
       const name = { source: record.bytes, at: record.keyAt, bytes: record.keyBytes };
       table.hashRecord(walk.address);
       if (table.hashHigh >= index.built || !startsWith(name, index.prefix)) continue;

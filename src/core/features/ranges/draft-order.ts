@@ -8,7 +8,13 @@ import { EMPTY, type Span, spanOf, TYPE, viewOf } from '../../commands/collectio
 import type { KeySpace } from '../../commands/key-space.ts';
 import { tableOf } from '../../engine/databases.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { hasPassed, newRecordView, readRecord } from '../../engine/table/record.ts';
+import {
+  HEAD_ONLY,
+  hasPassed,
+  LENDERS,
+  newRecordView,
+  readRecord,
+} from '../../engine/table/record.ts';
 import { draftOf, storeOf } from '../../engine/transactions/call.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
@@ -40,6 +46,7 @@ class StoredKey implements OrderedKey {
   }
 
   value(): Span {
+    if (this.record.isCold) LENDERS.get(this.record.bytes)?.borrow(this.record);
     return { source: this.record.bytes, at: this.record.valueAt, bytes: this.record.valueBytes };
   }
 }
@@ -124,7 +131,7 @@ export class DraftOrder {
     const time = Math.max(draft.logTime, this.#state.scratch.transaction.sentAt);
     const record = newRecordView();
     for (const address of table.expired(time)) {
-      readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+      readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
       const { bytes, keyAt, keyBytes } = record;
       const deadline = leaseClock.deadlineOf(record);
       // Heaps differ between replicas, so this must not reach the request's limit.
@@ -142,7 +149,7 @@ export class DraftOrder {
     const { slab } = table;
     const isStored = table.locate(name.source, name.at, name.at + name.bytes);
     assert(isStored, 'internal', 'an index has a key that its table lacks');
-    readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), stored.record);
+    readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), stored.record, HEAD_ONLY);
     stored.name = name;
     const deadline = table.leaseClock.deadlineOf(stored.record);
     if (hasPassed(deadline, this.#draft.logTime)) return false;

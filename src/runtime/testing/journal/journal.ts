@@ -13,12 +13,15 @@
  *
  * It proves that a daemon is deterministic. It grows without bound, so it does not suit long runs.
  */
+
 import { createHash, type Hash } from 'node:crypto';
 import type { NodeId } from '../../../base/units.ts';
+import { latin1, latin1Bytes } from '../../../core/commands/arguments.ts';
 import type { NodeConfig } from '../../../node/config.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../../node/contract.ts';
 import type { BlockingDiskPort } from '../../../ports/disk.ts';
 import type { ReaderPort } from '../../../ports/reader.ts';
+import type { ValuesPort } from '../../../ports/values.ts';
 import { JournalWriter } from './bytes.ts';
 import { writeEvent } from './events.ts';
 
@@ -108,6 +111,7 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         disk.submit(ticket, operation);
       },
     },
+    values: ask(() => (ports.values ? 1 : 0)) === 1 ? tappedValues(ports.values!, ask) : null,
     blockingDisk:
       ask(() => (ports.blockingDisk ? 1 : 0)) === 1
         ? tappedBlockingDisk(ports.blockingDisk!, ask, digest)
@@ -143,6 +147,18 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         digest.note('close', [connection, Number(reset)], []);
         net.close(connection, reset);
       },
+    },
+  };
+}
+
+function tappedValues(values: ValuesPort | undefined, ask: Ask): ValuesPort {
+  return {
+    close: (file) => values?.close(file),
+    readNow(file, offset, into) {
+      const read = () => (values!.readNow(file, offset, into) ? latin1(into) : null);
+      const text = ask(() => ({ text: read() })).text;
+      if (text !== null) into.set(latin1Bytes(text));
+      return text !== null;
     },
   };
 }

@@ -19,7 +19,7 @@ import { dropStoredTrees, nextRevision, removeRecord } from '../../../engine/cha
 import { isClosed } from '../../../engine/fence.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
-import { hasPassed, readRecord } from '../../../engine/table/record.ts';
+import { HEAD_ONLY, hasPassed, readRecord } from '../../../engine/table/record.ts';
 import { COMPLETE } from '../../ranges/public.ts';
 import { SEARCH_RECORD, writeSearchCatalog } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
@@ -145,7 +145,7 @@ function* deleteSome(state: StoreState, definition: Definition): Job {
 function deleteKey(state: StoreState, name: Uint8Array): void {
   const { table, slab, scratch, logTime } = state;
   assert(table.locate(name, 0, name.length), 'internal', 'an index has a key that its table lacks');
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record);
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record, HEAD_ONLY);
   const hasExpired = hasPassed(state.leaseClock.deadlineOf(scratch.record), logTime);
   if (!hasExpired) dropStoredTrees(state);
   removeRecord(state, hasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);

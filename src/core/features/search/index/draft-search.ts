@@ -13,7 +13,7 @@ import { TYPE } from '../../../commands/collection.ts';
 import { takesWholeCopy } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
-import { readRecord } from '../../../engine/table/record.ts';
+import { HEAD_ONLY, readRecord } from '../../../engine/table/record.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { RUN } from '../../../engine/transactions/progress.ts';
@@ -58,7 +58,7 @@ export function changedName({ slab, scratch }: StoreState, key: DraftKey, catalo
   if (!(key.exists && isIndexable(key.type))) {
     const { record } = scratch;
     if (key.address === 0) return null;
-    readRecord(slab.bytesAt(key.address), slab.offsetAt(key.address), record);
+    readRecord(slab.bytesAt(key.address), slab.offsetAt(key.address), record, HEAD_ONLY);
     if (!record.isTyped || !isIndexable(record.bytes[record.valueAt]!)) return null;
   }
   return nameIn(key.key, key);

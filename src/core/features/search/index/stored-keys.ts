@@ -3,7 +3,7 @@
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { readRecord } from '../../../engine/table/record.ts';
+import { HEAD_ONLY, readRecord } from '../../../engine/table/record.ts';
 import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
 import { analyze, type Outcome } from './analysis.ts';
 import { nameIn } from './cells.ts';
@@ -14,7 +14,7 @@ import type { IndexUpdate } from './update.ts';
 export function coveredName(state: StoreState, address: number, definition: Definition) {
   const { slab, scratch, budget } = state;
   const { record } = scratch;
-  readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+  readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
   if (!record.isTyped || record.bytes[record.valueAt] !== KEY_TYPES[definition.keyType])
     return null;
   budget.spent += record.keyBytes;

@@ -15,7 +15,15 @@ import type { KeySpace } from '../../../commands/key-space.ts';
 import { META_ID } from '../../../engine/collections/page.ts';
 import type { Pages } from '../../../engine/collections/page-table.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { hasPassed, type RecordView, recordRevision } from '../../../engine/table/record.ts';
+
+import {
+  hasPassed,
+  newRecordView,
+  type RecordView,
+  readRecord,
+  recordRevision,
+} from '../../../engine/table/record.ts';
+
 import { storeOf } from '../../../engine/transactions/call.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import type { Definition } from '../definitions/definition.ts';
@@ -62,12 +70,15 @@ export class Moment implements ReadPages {
   /** The memory of the search's own sets, groups and results. */
   heldBytes = 0;
   readonly slab = this;
+  /** Its copies are never stubs. */
+  readonly cold = { stubs: 0 };
   isUnused = false;
   readonly #store: StoreState;
   /** No later entry had begun to change the store. */
   #index = 0;
   readonly #keptPages = new Map<number, Span>();
   readonly #keptValues = new Map<string, { readonly value: Span; readonly deadline: number }>();
+  readonly #record = newRecordView();
   readonly #kept = new Copies();
   readonly #readPages = new Map<number, Span>();
   readonly #read = new Copies();
@@ -103,7 +114,7 @@ export class Moment implements ReadPages {
     const id = pages.idAt(address);
     if (this.#keptPages.has(id)) return;
     this.#keptPages.set(id, this.#copyOf(address, this.#kept));
-    this.keptBytes += ENTRY_BYTES + pages.sizeAt(address);
+    this.keptBytes += ENTRY_BYTES + this.#keptPages.get(id)!.bytes;
   }
 
   /** The key with this record is about to change or go. */
@@ -174,9 +185,12 @@ export class Moment implements ReadPages {
   }
 
   #copyOf(address: number, copies: Copies): Span {
-    const { pages, slab } = this.#store;
-    const bytes = pages.sizeAt(address);
-    return copies.add(slab.bytesAt(address), pages.blobAt(address, bytes), bytes);
+    const { slab } = this.#store;
+    const record = this.#record;
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+    const copy = copies.add(record.bytes, record.valueAt, record.valueBytes);
+    record.bytes = EMPTY.source;
+    return copy;
   }
 }
 

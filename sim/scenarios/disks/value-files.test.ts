@@ -1,0 +1,157 @@
+/** Values leave memory for files, and those files meet crashes, new members, damage and full disks. */
+import { expect, test } from 'vitest';
+import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
+import { startScenario } from '../directed.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
+import type { Scenario } from '../scenario.ts';
+
+const KNOBS = {
+  storeMemoryBytesMax: 1,
+  valueFileBytes: 32_768,
+  valueBatchBytes: 8_192,
+  valueSettleMs: 100,
+  trailingEntries: 0,
+};
+const JOBS = 200;
+
+const jobOf = (n: number): string => `job ${n} `.padEnd(600, `${n}`);
+const useAt = (scenario: Scenario, id: number) => memoryUseOf(scenario.state(id));
+const valueFiles = (scenario: Scenario, id: number) => scenario.files(id, '.values');
+const diskBytes = (scenario: Scenario, id: number): number =>
+  scenario.files(id, 'values-').reduce((sum, { file }) => sum + file.size(), 0);
+
+/** Starts a cluster, and waits until each node has all jobs of the list `queue` in files. */
+function withBacklog(nodes: number, knobs: object = {}) {
+  const scenario = startScenario(nodes, { ...KNOBS, ...knobs }, { clients: 0 });
+  scenario.request((client) => client.put('k', 'v'));
+  const leader = scenario.awaitLeader();
+  const redis = new ScriptedRedisClient(scenario, leader);
+  for (let n = 0; n < JOBS; n += 20) {
+    redis.ask(['RPUSH', 'queue', ...Array.from({ length: 20 }, (_, at) => jobOf(n + at))]);
+  }
+  scenario.until(() => scenario.world.nodes.every((id) => useAt(scenario, id).coldValues === JOBS));
+  return { scenario, leader, redis };
+}
+
+function expectJobs(scenario: Scenario, id: number, first = 0): void {
+  const jobs = Array.from({ length: JOBS - first }, (_, n) => bulk(jobOf(first + n)));
+  const [reply] = new ScriptedRedisClient(scenario, id).ask('LRANGE queue 0 -1');
+  expect(reply).toBe(`*${jobs.length}\r\n${jobs.join('')}`);
+}
+
+/** Changes one byte of a job where it lies in a file. */
+function damageJob(scenario: Scenario, id: number, n: number): void {
+  for (const { file } of valueFiles(scenario, id)) {
+    const at = Buffer.from(file.durableBytes()).indexOf(jobOf(n));
+    if (at >= 0) file.damage(at + 300, 1, (bytes) => bytes.fill(0x21));
+  }
+}
+
+test('a snapshot names the value files, and a node starts from both after a power cut', () => {
+  const { scenario, redis } = withBacklog(1);
+  scenario.takeFirstSnapshot(1);
+  expect(scenario.files(1, '.snapshot')[0]!.file.size()).toBeLessThan((JOBS * 600) / 4);
+  // The files of these jobs are dead now, but the log's entries need them again.
+  redis.ask('LPOP queue 5', 'LTRIM queue 0 -1');
+  scenario.pass(500);
+  scenario.powerCycle([1]);
+  scenario.awaitLeader();
+  expectJobs(scenario, 1, 5);
+  scenario.finish();
+});
+
+test('a dead value file stays while the last snapshot names it', () => {
+  const { scenario, redis } = withBacklog(1, { valueFileBytes: 16_384 });
+  scenario.takeFirstSnapshot(1);
+  scenario.state(1).groups[0]!.saving.retryAt = (scenario.state(1).now + 60_000) as never;
+  redis.ask('LPOP queue 150');
+  scenario.pass(1_000);
+  scenario.powerCycle([1]);
+  scenario.awaitLeader();
+  expectJobs(scenario, 1, 150);
+  scenario.finish();
+});
+
+test('an empty node catches up from an export, and spills it as it loads', () => {
+  const { scenario, leader } = withBacklog(3);
+  scenario.takeFirstSnapshot(leader);
+  const follower = scenario.follower();
+  scenario.replaceDisk(follower);
+  scenario.until(() => scenario.files(leader, '.export').length > 0);
+  scenario.converge();
+  scenario.until(() => useAt(scenario, follower).coldValues === JOBS);
+  // The leader's export and the follower's full snapshot both go.
+  const isSmall = ({ file }: { file: { size(): number } }) => file.size() < (JOBS * 600) / 4;
+  scenario.until(() => scenario.files(leader, '.export').length === 0);
+  scenario.until(() => scenario.files(follower, '.snapshot').every(isSmall));
+  scenario.transfer(leader, follower);
+  scenario.until(() => scenario.leader() === follower);
+  expectJobs(scenario, follower);
+  scenario.finish();
+});
+
+test('a leader exports nothing for a member that is down', () => {
+  const { scenario, leader, redis } = withBacklog(3);
+  scenario.powerOff(scenario.follower());
+  scenario.pass(1_000);
+  redis.ask('SET a 1', 'SET b 2');
+  scenario.takeFirstSnapshot(leader);
+  expect(scenario.wait(() => scenario.files(leader, '.export').length > 0, { ms: 8_000 })).toBe(
+    false,
+  );
+  scenario.finish();
+});
+
+test('one old job in each file pins none of them, and a drained queue leaves no file', () => {
+  const { scenario, redis } = withBacklog(1);
+  scenario.takeFirstSnapshot(1);
+  const full = diskBytes(scenario, 1);
+  for (let n = 0; n < JOBS; n++) if (n % 25 !== 0) redis.ask(['LREM', 'queue', '1', jobOf(n)]);
+  scenario.until(() => diskBytes(scenario, 1) < full / 4);
+  expect(redis.ask('LINDEX queue 1', 'DEL queue')[0]).toBe(bulk(jobOf(25)));
+  scenario.until(() => diskBytes(scenario, 1) === 0);
+  scenario.finish();
+});
+
+test('the scrub finds a damaged value, and the follower rebuilds without a stop', () => {
+  const { scenario, leader } = withBacklog(3, { valueBatchBytes: 131_072 });
+  const follower = scenario.follower();
+  const state = scenario.state(follower);
+  damageJob(scenario, follower, 77);
+  scenario.until(() => state.groups[0]!.rebuild !== null);
+  scenario.until(() => state.groups[0]!.rebuild === null && state.groups[0]!.install.lastIndex > 0);
+  scenario.converge();
+  scenario.transfer(leader, follower);
+  scenario.until(() => scenario.leader() === follower);
+  expectJobs(scenario, follower);
+  expect(scenario.state(follower)).toBe(state);
+  scenario.finish();
+});
+
+test('a damaged value is never served: its node stops, and rebuilds at its next start', () => {
+  const { scenario, leader, redis } = withBacklog(3, { valueSettleMs: 60_000 });
+  scenario.takeFirstSnapshot(leader);
+  const state = scenario.state(leader);
+  damageJob(scenario, leader, 0);
+  redis.send(['LPOP queue']);
+  scenario.until(() => state.failure !== null);
+  expect(state.failure!.code).toBe('VALUE_DAMAGED');
+  scenario.until(() => (scenario.replica(leader)?.install.lastIndex ?? 0) > 0);
+  scenario.converge();
+  scenario.until(() => scenario.files(leader, '.damaged').length === 0);
+  scenario.finish();
+});
+
+test('a full disk refuses growth, and the queue still drains and frees its files', () => {
+  const { scenario, redis } = withBacklog(1, { diskReserveBytes: 2_000_000 });
+  scenario.takeFirstSnapshot(1);
+  scenario.leaveFree(1, 1_950_000);
+  scenario.until(() => scenario.state(1).space.level === 'short');
+  expect(redis.ask(['RPUSH', 'queue', jobOf(0)])[0]).toMatch(/^-.*DISK_FULL/);
+  for (let n = 0; n < JOBS; n++) expect(redis.ask('LPOP queue')).toEqual([bulk(jobOf(n))]);
+  scenario.until(() => diskBytes(scenario, 1) === 0);
+  scenario.world.disk(scenario.world.nodes[0]!).occupy(0);
+  scenario.until(() => scenario.state(1).space.level === 'ample');
+  expect(redis.ask(['RPUSH', 'queue', jobOf(0)])).toEqual([':1\r\n']);
+  scenario.finish();
+});

@@ -1,0 +1,194 @@
+/**
+ * Moves values between the slab and the value files. No result, digest or counted work changes, and
+ * no job of the store may be paused meanwhile.
+ *
+ *   gather ─► a batch ─the caller writes, syncs and reads it back─► adopt ─► stubs
+ *
+ * 1. A clock's hand visits the slab. New records fill the space behind it, so values leave in about
+ *    the order in which they were written, and a queue is read back in the order of its files.
+ * 2. A record stays as it is until its batch is durable. If it changes meanwhile, its item is garbage
+ *    from the start. So a batch that cannot be written is simply dropped.
+ * 3. The same batches carry live values out of files that are mostly garbage (sweep.ts).
+ * 4. Pages, leases, the catalog, scripts and etcd's keys stay in memory.
+ */
+import { getU16, getU32 } from '../../../base/bytes.ts';
+import { SINCE } from '../../capabilities.ts';
+import { EMPTY } from '../../commands/collection.ts';
+import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import { DATABASES, PAGES } from '../../types.ts';
+import { BODY_BYTES, META_ID, PAGE, PAGE_BYTES, TRIM_BYTES } from '../collections/page.ts';
+import { skeletonOf } from '../collections/typed-value.ts';
+import { BLOCK_HEADER_BYTES, BlockSink } from '../snapshot/format.ts';
+import { itemDatabase } from '../snapshot/items.ts';
+import type { StoreState } from '../state.ts';
+import { UNIT_BYTES } from '../table/blocks.ts';
+import { newRecord } from '../table/large-records.ts';
+import {
+  fileOfStub,
+  HEAD_ONLY,
+  isLease,
+  newRecordView,
+  offsetOfStub,
+  type RecordView,
+  readRecord,
+} from '../table/record.ts';
+import type { Table } from '../table/table.ts';
+import {
+  BATCH_ALIGN_BYTES,
+  FRAME_BYTES,
+  type Place,
+  putStored,
+  readStored,
+} from './file-format.ts';
+import { newStub } from './stubs.ts';
+import type { ValueFile } from './values.ts';
+
+/** Items on their way to the end of a file. Only one batch of a file may be open at a time. */
+export class Batch {
+  readonly file: ValueFile;
+  readonly offset: number;
+  /** The length of the values that will leave memory. */
+  leavingBytes = 0;
+  readonly #sink = new BlockSink(0);
+  /** The table of each item. */
+  readonly #tables: Table[] = [];
+  #adopted = 0;
+  #adoptedAt = BLOCK_HEADER_BYTES;
+
+  /** `bytesExpected` saves growing the buffer. */
+  constructor(file: ValueFile, bytesExpected: number) {
+    this.file = file;
+    this.offset = file.bytes;
+    this.#sink.bytes = new Uint8Array(bytesExpected + 2 * BATCH_ALIGN_BYTES);
+  }
+
+  get bytes(): number {
+    return this.#sink.bodyBytes;
+  }
+
+  add(table: Table, record: RecordView): void {
+    const place = { file: this.file.number, offset: this.offset + this.bytes };
+    putStored(this.#sink, record, table.database, place);
+    this.#tables.push(table);
+  }
+
+  /** Ends the batch, and returns the bytes to write at its offset. */
+  seal(): Uint8Array {
+    this.#sink.reserve(-this.bytes & (BATCH_ALIGN_BYTES - 1));
+    this.file.bytes += this.bytes;
+    return this.#sink.bytes.subarray(BLOCK_HEADER_BYTES, this.#sink.used);
+  }
+
+  get isAdopted(): boolean {
+    return this.#adopted === this.#tables.length;
+  }
+
+  /** Gives stubs to the unchanged records of the next `itemsMax` items. */
+  adopt(state: StoreState, itemsMax: number): void {
+    const [item, record, { bytes }] = [newRecordView(), newRecordView(), this.#sink];
+    const current = tablesOf(state);
+    const end = Math.min(this.#tables.length, this.#adopted + itemsMax);
+    while (this.#adopted < end) {
+      const table = this.#tables[this.#adopted++]!;
+      const offset = this.offset + this.#adoptedAt - BLOCK_HEADER_BYTES;
+      this.#adoptedAt = readStored(bytes, this.#adoptedAt, item);
+      if (!current.includes(table) || !locateSame(table, item, record)) continue;
+      const skeleton = item.isTyped ? skeletonOf(bytes, item.valueAt) : EMPTY;
+      table.store(newStub(state.slab, item, { file: this.file.number, offset }, skeleton));
+    }
+  }
+}
+
+/** The tables whose values may leave. A load comes first, because it is about to replace the others. */
+function tablesOf({ loading, settings, tables }: StoreState): Table[] {
+  const mayLeave = (level = 0): boolean => level >= SINCE.valueFiles;
+  return [
+    ...(mayLeave(loading?.head?.settings.featureLevel) ? loading!.tables : []),
+    ...(mayLeave(settings?.featureLevel) ? tables : []),
+  ].filter(({ database }) => database < DATABASES || database === PAGES);
+}
+
+/** Locates the item's key, and reads its head into `record`. True: that is the item's record. */
+function locateSame(table: Table, item: RecordView, record: RecordView): boolean {
+  if (!table.locate(item.bytes, item.keyAt, item.keyAt + item.keyBytes)) return false;
+  const { slab, address } = table;
+  readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
+  return (
+    record.revision === item.revision &&
+    record.valueCrc === item.valueCrc &&
+    record.valueBytes === item.valueBytes &&
+    record.deadline === item.deadline &&
+    record.isTyped === item.isTyped
+  );
+}
+
+/** The table with the stub that names the item at `at`, which it has located. Null: the item is garbage. */
+export function ownerOf(state: StoreState, at: number, item: RecordView, place: Place) {
+  const database = itemDatabase(item.bytes, at + FRAME_BYTES);
+  const table = state.tables.find((each) => each.database === database);
+  const { record } = state.scratch;
+  if (table === undefined || !locateSame(table, item, record) || !record.isCold) return null;
+  return fileOfStub(record) === place.file && offsetOfStub(record) === place.offset ? table : null;
+}
+
+/** Table PAGES does not tell pages from blobs, so a blob that could be a page stays too. */
+function mayBePage({ bytes, keyAt, keyBytes, valueAt, valueBytes }: RecordView): boolean {
+  if (keyBytes !== 4 || valueBytes > PAGE_BYTES || (PAGE_BYTES - valueBytes) % TRIM_BYTES !== 0)
+    return false;
+  return getU32(bytes, keyAt) === META_ID || getU16(bytes, valueAt + PAGE.USED) <= BODY_BYTES;
+}
+
+/** The load of a snapshot stores a value of an unknown type before it fails. */
+const mustStay = (record: RecordView): boolean =>
+  isLease(record) || !COLLECTION_TYPES[record.bytes[record.valueAt]!];
+
+/** The hand goes on for so much, and takes values of at least `valueBytesMin`. */
+export interface Gathering {
+  readonly valueBytesMin: number;
+  readonly bytesMax: number;
+  readonly visitsMax: number;
+}
+
+/**
+ * Moves the hand, and adds the values that it passes to the batch, which it asks for only then.
+ * Returns the number of its visits. `slab.hand` is 0 afterwards if it has ended a lap.
+ */
+export function gather(state: StoreState, batchOf: () => Batch, limits: Gathering): number {
+  const { slab } = state;
+  const { valueBytesMin, bytesMax, visitsMax } = limits;
+  const [record, tables] = [newRecordView(), tablesOf(state)];
+  const unitsMin = 1 + Math.ceil(valueBytesMin / UNIT_BYTES);
+  let [visits, bytes] = [0, 0];
+  if (tables.length === 0) {
+    slab.hand = 0;
+    return 0;
+  }
+  do {
+    const addresses = slab.nextRecords(unitsMin);
+    visits += 1 + addresses.length;
+    for (const address of addresses) {
+      readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
+      if (record.isCold || record.valueBytes < valueBytesMin) continue;
+      if (record.isTyped ? mustStay(record) : mayBePage(record)) continue;
+      const owner = tables.findIndex((it) => it.locateRecord(address) && it.address === address);
+      if (owner < 0) continue;
+      // Neighbours are mostly of one table.
+      [tables[0], tables[owner]] = [tables[owner]!, tables[0]!];
+      const batch = batchOf();
+      batch.add(tables[0]!, record);
+      batch.leavingBytes += record.valueBytes;
+      bytes += record.valueBytes;
+    }
+  } while (slab.hand !== 0 && visits < visitsMax && bytes < bytesMax);
+  return visits;
+}
+
+/** Brings back the values that were read twice, from the copies that those reads have made. */
+export function restoreWanted(state: StoreState): void {
+  const item = newRecordView();
+  for (const fetched of state.slab.cold.takeWanted()) {
+    const end = readStored(fetched.bytes, 0, item);
+    const table = end === fetched.bytes.length ? ownerOf(state, 0, item, fetched) : null;
+    table?.store(newRecord(state.slab, item));
+  }
+}

@@ -1,0 +1,197 @@
+/**
+ * The values of one store that lie in files, and the blocking read that fetches one (ADR 0129).
+ *
+ * 1. A stub names only bytes that were synced and read back. So no snapshot waits for a value file.
+ * 2. A read *borrows* a copy, and the stub stays. No result and no counted work depends on that.
+ * 3. Every borrowed value is checked against the CRC in its stub. A wrong one throws `DamagedValue`,
+ *    because a command cannot go on without its value.
+ * 4. A value that is borrowed twice is *wanted*: background work brings it back to memory.
+ */
+import { copyBytes } from '../../../base/copy.ts';
+import { crc32c } from '../../../base/crc32c.ts';
+import { type DiskFile, valueFilePrefix } from '../../disk.ts';
+import { fileOfStub, offsetOfStub, type RecordView } from '../table/record.ts';
+import { keyOffsetOf, type Place, storedBytesOf, valueFileName } from './file-format.ts';
+
+/** Fills `into` from the file at `offset`, and returns when that is done. False: it could not. */
+export type ReadNow = (file: string, offset: number, into: Uint8Array) => boolean;
+
+export interface ValueFile {
+  readonly number: number;
+  readonly name: string;
+  /** Its length, including the batches that are being written. */
+  bytes: number;
+  /** The stored items that stubs name, and all that stubs have ever named in this process. */
+  liveBytes: number;
+  namedBytes: number;
+  /** An earlier process has found a damaged value in it, and has left a file that says so. */
+  isCondemned: boolean;
+}
+
+/** A stored item, as it was read from its place. */
+export interface Fetched extends Place {
+  readonly bytes: Uint8Array;
+}
+
+export class DamagedValue extends Error {
+  readonly values: ColdValues;
+  readonly file: ValueFile;
+  /** False: the read itself has failed, which the next one need not. */
+  readonly isProven: boolean;
+
+  constructor(values: ColdValues, file: ValueFile, offset: number, isProven: boolean) {
+    const fault = isProven ? 'fails its CRC check' : 'cannot be read';
+    super(`the value at offset ${offset} of ${file.name} ${fault}`);
+    this.isProven = isProven;
+    this.name = 'DamagedValue';
+    this.values = values;
+    this.file = file;
+  }
+}
+
+/** Small copies share a buffer of this size, because a new array costs more than a cached read. */
+const SHARED_BYTES = 32 * 1024;
+const READ_ATTEMPTS = 3;
+const SEEN_BITS = 14;
+const WANTED_MAX = 512;
+const WANTED_BYTES_MAX = 16 * 1024 * 1024;
+const NONE = new Uint8Array(0);
+
+/** One number for a place. It is exact for the first two million files, and only ever a hint. */
+export const idOfPlace = (file: number, offset: number): number =>
+  (file & 0x1f_ffff) * 2 ** 32 + offset;
+
+export class ColdValues {
+  group = 0;
+  readonly files = new Map<number, ValueFile>();
+  /** Null: the store has no value files, and refuses a snapshot with stubs. */
+  readNow: ReadNow | null = null;
+  /** Called after each read that has waited for a file. */
+  onWait: (() => void) | null = null;
+  /** Items that were read ahead of their requests, by `idOfPlace`. Whoever adds one removes it. */
+  readonly prefetched = new Map<number, Uint8Array>();
+  /** Rule 4. */
+  wanted: Fetched[] = [];
+  /** The number of stubs in all tables, including those that are being loaded or freed. */
+  stubs = 0;
+  /** Borrowed values, and those of them that were not prefetched. */
+  reads = 0;
+  blockingReads = 0;
+  /** The store's owner keeps these four. Its running tasks on the files, and whether they must end. */
+  tasks = 0;
+  isClosing = false;
+  /** The store is above its budget, and nothing more can leave. */
+  isStuck = false;
+  /** The files in which the scrub has found a damaged value. */
+  damagedFiles = 0;
+  #lastNumber = 0;
+  #wantedBytes = 0;
+  #seen: Int32Array | null = null;
+  #shared = NONE;
+  #sharedUsed = 0;
+
+  /** Takes the group's value files from a listing of the data directory, before a snapshot is loaded. */
+  open(listing: readonly DiskFile[]): void {
+    const prefix = valueFilePrefix(this.group);
+    for (const { name, bytes } of listing) {
+      const number = Number.parseInt(name.slice(prefix.length), 16);
+      const isMark = name === valueFileName(this.group, number, 'damaged');
+      if (!isMark && name !== valueFileName(this.group, number)) continue;
+      const file = this.files.get(number) ?? this.addFile(number);
+      if (isMark) file.isCondemned = true;
+      else file.bytes = bytes;
+    }
+  }
+
+  addFile(number = this.#lastNumber + 1): ValueFile {
+    const name = valueFileName(this.group, number);
+    const file = { number, name, bytes: 0, liveBytes: 0, namedBytes: 0, isCondemned: false };
+    this.#lastNumber = Math.max(this.#lastNumber, number);
+    this.files.set(number, file);
+    return file;
+  }
+
+  /** Whether a stub of a snapshot may name these bytes. */
+  has({ file, offset }: Place, length: number): boolean {
+    const found = this.files.get(file);
+    return found !== undefined && !found.isCondemned && offset + length <= found.bytes;
+  }
+
+  /** A table has gained this stub (1) or lost it (-1). */
+  count(stub: RecordView, sign: number): void {
+    const file = this.files.get(fileOfStub(stub))!;
+    const bytes = storedBytesOf(stub);
+    file.liveBytes += sign * bytes;
+    if (sign > 0) file.namedBytes += bytes;
+    this.stubs += sign;
+  }
+
+  /** Makes the view of a stub one of a private copy of its key and value. */
+  borrow(view: RecordView): void {
+    const [number, offset] = [fileOfStub(view), offsetOfStub(view)];
+    const early = this.prefetched.size > 0 ? this.prefetched.get(idOfPlace(number, offset)) : null;
+    const bytes = early && holdsValue(early, view) ? early : this.#read(view, number, offset);
+    const keyAt = keyOffsetOf(view);
+    // The value's CRC does not cover the key.
+    copyBytes(bytes, keyAt, view.bytes, view.keyAt, view.keyBytes);
+    view.bytes = bytes;
+    view.keyAt = keyAt;
+    view.valueAt = keyAt + view.keyBytes;
+    this.reads++;
+    if (this.#wasSeen(number, offset)) this.#want({ file: number, offset, bytes });
+  }
+
+  takeWanted(): Fetched[] {
+    const { wanted } = this;
+    this.wanted = [];
+    this.#wantedBytes = 0;
+    return wanted;
+  }
+
+  /** It reads again before it gives up, because a misdirected read is transient. */
+  #read(stub: RecordView, number: number, offset: number): Uint8Array {
+    const file = this.files.get(number)!;
+    const bytes = this.#allocate(storedBytesOf(stub));
+    let isRead = false;
+    for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+      isRead = this.readNow!(file.name, offset, bytes);
+      if (!isRead || !holdsValue(bytes, stub)) continue;
+      this.blockingReads++;
+      this.onWait?.();
+      return bytes;
+    }
+    throw new DamagedValue(this, file, offset, isRead);
+  }
+
+  #allocate(length: number): Uint8Array {
+    if (4 * length > SHARED_BYTES) return new Uint8Array(length);
+    if (this.#sharedUsed + length > this.#shared.length) {
+      this.#shared = new Uint8Array(SHARED_BYTES);
+      this.#sharedUsed = 0;
+    }
+    this.#sharedUsed += length;
+    return this.#shared.subarray(this.#sharedUsed - length, this.#sharedUsed);
+  }
+
+  /** Notes a read, and returns whether the same value was among the recent ones. */
+  #wasSeen(file: number, offset: number): boolean {
+    const hash = Math.imul(Math.imul(file, 0x85eb_ca77) ^ offset, 0x9e37_79b1) | 1;
+    this.#seen ??= new Int32Array(1 << SEEN_BITS);
+    const wasSeen = this.#seen[hash >>> (32 - SEEN_BITS)] === hash;
+    this.#seen[hash >>> (32 - SEEN_BITS)] = wasSeen ? 0 : hash;
+    return wasSeen;
+  }
+
+  #want(fetched: Fetched): void {
+    if (this.wanted.length >= WANTED_MAX || this.#wantedBytes >= WANTED_BYTES_MAX) return;
+    this.wanted.push(fetched);
+    this.#wantedBytes += fetched.bytes.length;
+  }
+}
+
+/** Rule 3. */
+function holdsValue(item: Uint8Array, stub: RecordView): boolean {
+  const valueAt = keyOffsetOf(stub) + stub.keyBytes;
+  const end = valueAt + stub.valueBytes;
+  return end <= item.length && crc32c(item, valueAt, end) === stub.valueCrc;
+}

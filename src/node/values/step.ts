@@ -1,0 +1,132 @@
+/**
+ * Keeps the stores within their budget of memory, by moving old values into files (ADR 0129).
+ *
+ *   spill.ts     values leave, in batches          garbage.ts   files are emptied, removed and scrubbed
+ *   exports.ts   full snapshots for others         damage.ts    a request meets a damaged value
+ *   tasks.ts     runs the disk work of those       prefetch.ts  values are read before their requests
+ *
+ * Each node decides alone, and no result depends on it. While the data fits and no file exists, a
+ * periodic comparison is all that runs. It moves records, so it follows the turn's last result.
+ */
+import type { GroupId } from '../../base/units.ts';
+import type { DiskCompletion } from '../../core/disk.ts';
+import { ALLOCATED_BYTES_MAX } from '../../core/engine/table/blocks.ts';
+import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
+import { findGroup } from '../common.ts';
+import { stepStore } from '../requests/store-jobs.ts';
+import { snapshotsCompleted } from '../snapshots/snapshots.ts';
+import { serveExports } from './exports.ts';
+import { reviewFiles } from './garbage.ts';
+import { hasRoomForValues, mayGather, sealBatch, spillSome } from './spill.ts';
+import type { Replica } from './state.ts';
+import { replicaOf, resumeTasks } from './tasks.ts';
+import type { ValuesView } from './view.ts';
+
+/** Entries and loads wait once the stores are this many batches above their budget. */
+const BEHIND_BATCHES = 8;
+/** The files are reviewed once in so many periodic slices. */
+const REVIEW_SLICES = 10;
+/** Hash slots and expiry heaps take less than three times the memory of their records. */
+const MEMORY_PER_HELD_MAX = 4;
+
+/** A slab must also stay well within its addresses. */
+const budgetOf = ({ space }: ValuesView): number =>
+  Math.min(space.memory.budgetBytes, (ALLOCATED_BYTES_MAX * 3) / 4);
+
+export function moveValues(node: ValuesView): void {
+  const { values, now, config, phase } = node;
+  if (phase !== 'serving' && phase !== 'loading') return;
+  const isSlice = now >= values.sliceAt;
+  if (isSlice) values.sliceAt = now + config.reclaimMs;
+  if (!isSlice && !values.isUrgent && values.tasks.length === 0) return;
+  if (values.tasks.length > 0) resumeTasks(node, isSlice);
+  values.isUrgent = false;
+  values.isBehind = false;
+  values.isActive = isInUse(node) || values.tasks.length + values.heldLoads.length > 0;
+  if (values.isActive && node.failure === null) {
+    const replicas = [
+      ...node.groups.map(({ store, files }) => replicaOf(node, store, files)),
+      ...node.loading.map(({ storeState, files }) => replicaOf(node, storeState, files)),
+    ];
+    keepBudget(node, replicas);
+    if (now >= values.reviewAt) review(node);
+  }
+  values.isUrgent ||= values.tasks.some(({ waitsFor }) => waitsFor === 'next-turn');
+  if (values.isBehind || values.heldLoads.length === 0) return;
+  values.isUrgent = true;
+  for (const { group, completion } of values.heldLoads.splice(0)) {
+    snapshotsCompleted(node, group, completion);
+  }
+}
+
+/** False while the data is far below the budget, and no store has a value file. */
+function isInUse(node: ValuesView): boolean {
+  let heldBytes = 0;
+  for (const { store } of node.groups) {
+    if (store.slab.cold.files.size > 0) return true;
+    heldBytes += store.slab.heldBytes;
+  }
+  for (const { storeState } of node.loading) heldBytes += storeState.slab.heldBytes;
+  return node.ports.values != null && MEMORY_PER_HELD_MAX * heldBytes > budgetOf(node);
+}
+
+function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
+  const { values, config } = node;
+  const overBytes = replicas.reduce(
+    (sum, { store }) => sum + memoryBytesOf(store),
+    -budgetOf(node),
+  );
+  const isFarOver =
+    overBytes > Math.min(BEHIND_BATCHES * config.valueBatchBytes, budgetOf(node) / 4);
+  const canLeave = node.ports.values != null && hasRoomForValues(node);
+  const excessBytes = overBytes - values.leavingBytes;
+  const largest = replicas
+    .filter((replica) => mayGather(node, replica))
+    .sort((left, right) => right.store.slab.heldBytes - left.store.slab.heldBytes)[0];
+  if (excessBytes > 0 && canLeave && largest !== undefined) {
+    values.isUrgent = spillSome(node, largest, excessBytes);
+  }
+  for (const replica of replicas) {
+    const { store } = replica;
+    const { cold } = store.slab;
+    // A batch stays open only while the hand or a sweep is about to add to it.
+    if (!(replica === largest && values.isUrgent) && !replica.isSweeping) sealBatch(node, replica);
+    if (overBytes <= 0) replica.isExhausted = false;
+    cold.isStuck = overBytes > 0 && (replica.isExhausted || !canLeave);
+    cold.damagedFiles = replica.damaged.size;
+    if (cold.wanted.length === 0 || store.paused !== null) continue;
+    if (isFarOver) cold.takeWanted();
+    else stepStore(node, store, { kind: 'restore-wanted' });
+  }
+  const isLeaving = values.batches > 0 || values.isUrgent;
+  values.isBehind = isFarOver && isLeaving && !replicas.every(({ isExhausted }) => isExhausted);
+}
+
+function review(node: ValuesView): void {
+  node.values.reviewAt = node.now + REVIEW_SLICES * node.config.reclaimMs;
+  for (const group of node.groups) {
+    const { cold } = group.store.slab;
+    if (cold.files.size === 0 || cold.isClosing || group.store.paused !== null) continue;
+    const replica = replicaOf(node, group.store, group.files);
+    serveExports(node, group, replica);
+    reviewFiles(node, group, replica);
+  }
+}
+
+/** Passes a completion on to the snapshots, but holds back a load that would outrun the leaving values. */
+export function paceLoad(node: ValuesView, group: number, completion: DiskCompletion): void {
+  const { values, loading } = node;
+  if (values.isBehind) {
+    const booting = loading.find(({ recovered }) => recovered.group === group);
+    const files = (booting ?? findGroup(node, group as GroupId))?.files;
+    if (files?.pending.get(completion.ticket)?.kind === 'load') {
+      values.heldLoads.push({ group, completion });
+      return;
+    }
+  }
+  snapshotsCompleted(node, group, completion);
+}
+
+/** While the work is active, it needs turns even if the node is idle. */
+export const valuesDeadline = ({ values, now }: ValuesView): number =>
+  values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt);

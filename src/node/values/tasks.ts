@@ -1,0 +1,63 @@
+/**
+ * Runs the tasks on value files. Each is a generator that reads like blocking code, and is resumed
+ * only at the end of a turn, while its store has no paused job. So it may look at records and move them.
+ */
+import type { DiskCompletion } from '../../core/disk.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import type { SnapshotsState } from '../../core/snapshots/state.ts';
+import { Replica, type Steps, type Task } from './state.ts';
+import type { ValuesView } from './view.ts';
+
+export function replicaOf({ values }: ValuesView, store: StoreState, files: SnapshotsState) {
+  const known = values.replicas.get(store);
+  if (known !== undefined) return known;
+  const replica = new Replica(store, files);
+  values.replicas.set(store, replica);
+  return replica;
+}
+
+/** The task runs at once, up to its first yield. */
+export function startTask(node: ValuesView, replica: Replica, steps: Steps): void {
+  const task: Task = { replica, steps, waitsFor: 'next-turn', completion: null };
+  node.values.tasks.push(task);
+  replica.store.slab.cold.tasks++;
+  resume(node, task);
+}
+
+export function taskCompleted({ values }: ValuesView, completion: DiskCompletion): void {
+  const task = values.waiting.get(completion.ticket)!;
+  values.waiting.delete(completion.ticket);
+  task.completion = completion;
+  task.waitsFor = 'next-turn';
+}
+
+export function resumeTasks(node: ValuesView, isSlice: boolean): void {
+  for (const task of [...node.values.tasks]) {
+    const isDue = task.waitsFor === 'next-turn' || (isSlice && task.waitsFor === 'next-slice');
+    if (isDue && task.replica.store.paused === null && node.failure === null) resume(node, task);
+  }
+}
+
+function resume(node: ValuesView, task: Task): void {
+  const { values } = node;
+  const { completion, replica } = task;
+  task.completion = null;
+  const step = task.steps.next(completion!);
+  if (step.done === true) {
+    values.tasks.splice(values.tasks.indexOf(task), 1);
+    replica.store.slab.cold.tasks--;
+  } else if (typeof step.value === 'string') task.waitsFor = step.value;
+  else {
+    const ticket = values.nextTicket++;
+    task.waitsFor = 'disk';
+    values.waiting.set(ticket, task);
+    node.diskRouter.submit('values', replica.store.config.group, [
+      { ticket, operation: step.value },
+    ]);
+  }
+}
+
+/** Waits in a task until that time has come. */
+export function* sleepUntil(node: ValuesView, time: number): Steps {
+  while (node.now < time) yield 'next-slice';
+}

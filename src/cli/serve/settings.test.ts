@@ -30,6 +30,7 @@ function sampleOf(setting: Setting): Assignment {
   const { kind, usual } = setting;
   // It must be less than the sample of the quota.
   if (setting.key === 'etcdReserve') return [setting, 5000];
+  if (setting.key === 'requestMemoryBytes') return [setting, 100_000_000];
   const spellings =
     kind.choices ?? (Array.isArray(usual) ? SPELLINGS.slice(0, -1).toReversed() : SPELLINGS);
   const values = spellings.map((text) => parseSetting(setting, text));

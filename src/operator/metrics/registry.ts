@@ -315,7 +315,7 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   );
   gauge(
     'apex_writes_refused',
-    'Whether this node refuses writes for this reason: quota, disk, restoring, following or sealed.',
+    'Whether this node refuses writes for this reason: quota, disk, memory, restoring, following or sealed.',
     () => {
       const reasons = refusalsOf(node, 'recent').map(({ reason }) => reason);
       return each('reason', REFUSAL_REASONS, (reason) => reasons.includes(reason));

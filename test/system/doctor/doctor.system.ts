@@ -15,6 +15,8 @@ import { LATEST, unpackRelease } from '../integration/released.ts';
 import { addressesOf, addressOf, hostOf, MACHINE_NEEDS, Machines } from '../members/machines.ts';
 
 /** A slow or small test machine has these by itself. */
+const SMALL_MEMORY =
+  'NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**28';
 const OF_THIS_MACHINE = /^(SYNC_SLOW|FILE_SYSTEM_UNSAFE|DISK_SMALL|FEW_|MEMORY_SMALL)/;
 const PASSWORD = 'a password';
 /** Namespaces share the wall clock, so the process gets another. */
@@ -110,7 +112,7 @@ class Clinic {
     const open = [...doctor, '--listen', '0.0.0.0'];
     const good = [...this.#machines.on(4), ...open, ...(await this.#tls(4)), ...this.#login];
     await expect(good, []);
-    assert.match((await run(good)).stdout, /memory .* a quota of 64 MiB/);
+    assert.match((await run(good)).stdout, /memory .* of which keys may take/);
     assert.deepEqual(readdirSync(folder), []);
 
     const stranger = await TestAuthority.create(join(this.#machines.folder, 'stranger'));
@@ -162,7 +164,7 @@ class Clinic {
       ...(await this.#tls(6)),
     ];
     await expect(
-      [...machine, LAUNCHER, 'doctor', 'machine', ...flags],
+      [...machine, 'env', SMALL_MEMORY, LAUNCHER, 'doctor', 'machine', ...flags],
       [
         ['SYNC_SLOW', 5, /median \d{3,}/],
         ['FILE_SYSTEM_UNSAFE', 5, /tmpfs/],
@@ -171,7 +173,7 @@ class Clinic {
         ['ADDRESS_SPACE_LIMITED', 5, /1024 GiB/],
         ['FILE_SIZE_LIMITED', 5, /1 GiB/],
         ['FEW_CORES', 5, /one core/],
-        ['MEMORY_SMALL', 5, /16000 GiB/],
+        ['MEMORY_SMALL', 5, /is 256 MiB/],
         ['CANNOT_LISTEN', 5, /7001 is in use/],
         ['CERTIFICATE_UNUSABLE', 5, /node\/6/],
       ],

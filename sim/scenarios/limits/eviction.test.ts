@@ -5,6 +5,7 @@ import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { cacheOf, evictionOf } from '../../../src/core/features/eviction/eviction.ts';
 import { fillOf } from '../../../src/core/features/eviction/fill.ts';
 import { hotKeys } from '../../../src/node/cache/hot-keys.ts';
+import { MEMORY, noteMemoryReport } from '../../../src/node/storage/memory-room.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { CacheClients } from '../../workloads/redis/cache-clients.ts';
 import { type Knobs, startScenario, startSettled } from '../directed.ts';
@@ -174,6 +175,33 @@ test('a cache that has only a policy stays within the memory, and one with maxme
   client.say('CONFIG SET maxmemory 20000');
   client.fill(names('d', 0, 100));
   expect(Number(client.say('DBSIZE'))).toBeGreaterThan(168);
+});
+
+test("a follower's lack of memory evicts before it refuses a write", () => {
+  const { scenario, leader, client } = start(
+    'maxmemory-policy allkeys-lru maxmemory-prefixes c: cache-size 1mb',
+  );
+  const [cache, jobs] = [names('c', 0, 30), names('j', 0, 170)];
+  client.fill([...cache, ...jobs]);
+  const node = scenario.state(leader);
+  const follower = scenario.state(scenario.others(leader)[0]!).self!;
+  const report = (level: number): void =>
+    noteMemoryReport(node, follower, { level, requestMemoryBytes: node.config.requestMemoryBytes });
+  report(MEMORY.FULL);
+  scenario.pass(500);
+  expect(client.count(cache)).toBeLessThan(30);
+  expect(client.say('SET j:new v')).toBe('OK');
+  report(MEMORY.AMPLE);
+  scenario.pass(300);
+  const left = client.count(cache);
+  scenario.pass(500);
+  expect([client.count(cache), left > 0]).toEqual([left, true]);
+  for (let round = 0; round < 5; round++) {
+    report(MEMORY.FULL);
+    scenario.pass(1_000);
+  }
+  expect([client.count(cache), client.count(jobs)]).toEqual([0, 170]);
+  expect(client.say('SET j:last v')).toMatch(/^OOM/);
 });
 
 test('cache-size needs feature level 8', () => {

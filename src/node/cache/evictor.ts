@@ -12,8 +12,8 @@
  * 4. If the group exceeds its share and a whole round finds no victim, the log says that the cache is
  *    exhausted (core/features/eviction/eviction.ts).
  * 5. etcd's history evicts nothing, and its unused reserve lowers the quota (core/features/etcd/share.ts).
- * 6. The leader also keeps the keys that may be evicted within their own size (size.ts). That never
- *    makes the cache exhausted.
+ * 6. The leader also keeps the keys that may be evicted within their own size, and evicts before the
+ *    memory is full (size.ts). Neither makes the cache exhausted.
  */
 
 import { takeFirst } from '../../base/lists.ts';
@@ -31,7 +31,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { hasSpaceFor } from '../storage/disk-space.ts';
-import { cacheLimitBytes } from './size.ts';
+import { cacheLimitBytes, pressedBytes } from './size.ts';
 import { Evictor, type InFlight } from './state.ts';
 import type { CacheView } from './view.ts';
 
@@ -146,7 +146,8 @@ function makeRoom(node: CacheView, group: Group, evictor: Evictor, coming: Comin
     ? cacheLimitBytes(node, store.settings!)
     : Number.POSITIVE_INFINITY;
   const cacheBytes = census.meteredBytes - evictor.freedBytes;
-  const wanted = Math.max(excess, cacheBytes - size);
+  const pressed = keptBytes - pressedBytes(node, group, evictor, storedBytes);
+  const wanted = Math.max(excess, cacheBytes - size, pressed);
   if (wanted <= 0 && !wasExhausted) return;
   if (!eviction.leased.isKnown || !hasSpaceFor(node, coming.entryBytes)) return;
   // The catalog must not be read in the middle of an entry. Apply checks this too.
@@ -158,8 +159,9 @@ function makeRoom(node: CacheView, group: Group, evictor: Evictor, coming: Comin
   evictor.isOver = isOver;
   const victims = new Victims();
   if (wanted > 0 && !isBackingOff(node, group, evictor)) {
-    const extra = Math.min(Math.min(target, size) / EXTRA_SHARE, EXTRA_BYTES_MAX);
-    const urgent = Math.max(expected - quotaBytes, cacheBytes - URGENT_SIZE * size);
+    const limit = Math.min(target, size, pressed > 0 ? storedBytes : target);
+    const extra = Math.min(limit / EXTRA_SHARE, EXTRA_BYTES_MAX);
+    const urgent = Math.max(expected - quotaBytes, cacheBytes - URGENT_SIZE * size, pressed);
     choose(node, group, { evictor, victims }, { wanted: wanted + extra, urgent });
   }
   const hasNone = evictor.sweep.chosen.size === 0 && excess > 0;
@@ -218,6 +220,7 @@ function choose(
       const id = sweep.ids[at]!;
       victims.ids.push(id);
       sweep.chosen.add(id);
+      evictor.hasNoVictim = false;
       if (evictor.forecast.isWritten(id)) continue;
       victims.bytes += logicalBytesOf(record, store.settings!.featureLevel);
       if (record.isTyped && sweep.databases[at] === 0) victims.bytes += indexedBytes;
@@ -225,6 +228,7 @@ function choose(
   }
   if (!sweep.isBarren) return;
   const isFinal = sweep.chosen.size === 0;
+  evictor.hasNoVictim = isFinal;
   const until = node.now + (isFinal ? Math.floor(clientKeys(store) / KEYS_PER_BACK_OFF_MS) : 0);
   const { revision, appliedIndex: index } = store;
   evictor.backOff = { isFinal, until, revision, index, settings: store.settings! };

@@ -7,15 +7,24 @@
  *    would fill the quota on disk, and most of its hits would be slow.
  * 3. The groups of a node share the size, and the largest caches shrink first. So a cache whose keys
  *    lie in one group, such as the home group, gets the room that the others do not use.
+ * 4. While a member is short of memory, its groups shrink step by step, whatever the settings say.
+ *    Only that member's next poll tells how much memory a step has freed.
  */
 import { SINCE } from '../../core/capabilities.ts';
 import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import type { Settings } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
+import type { Group } from '../group.ts';
+import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
+import type { LogSpaceView } from '../storage/view.ts';
+import type { Evictor } from './state.ts';
 
 /** The rest of the stores' memory is for waste, and for the keys that must stay. */
 const MEMORY_SHARE = 7 / 8;
+/** A step of rule 4 takes this long, and evicts this share of a group's part of the memory. */
+const STEP_MS = 100;
+const STEP_SHARE = 1 / 128;
 
 /** What so many replicas with caches may hold together on this node (rules 1 and 2). */
 export function sharedBytes({ config }: CommonView, settings: Settings, replicas: number): number {
@@ -41,4 +50,24 @@ export function cacheLimitBytes(node: CommonView, settings: Settings): number {
     sharers--;
   }
   return leftBytes / sharers;
+}
+
+/** The size to which a group that holds `storedBytes` must shrink for lack of memory (rule 4). */
+export function pressedBytes(
+  node: LogSpaceView,
+  group: Group,
+  evictor: Evictor,
+  storedBytes: number,
+): number {
+  const { memory } = node.space;
+  if (memory.worstLevel === MEMORY.AMPLE || memoryLevelOf(node, group) === MEMORY.AMPLE) {
+    evictor.pressure = null;
+    return Number.POSITIVE_INFINITY;
+  }
+  if (evictor.pressure === null || node.now >= evictor.pressure.until) {
+    const step = Math.min(storedBytes, memory.fullBytes / node.groups.length) * STEP_SHARE;
+    const bytes = Math.min(evictor.pressure?.bytes ?? storedBytes, storedBytes) - step;
+    evictor.pressure = { bytes, until: node.now + STEP_MS };
+  }
+  return evictor.pressure.bytes;
 }

@@ -73,6 +73,10 @@ export class Evictor {
   /** When the leader last chose victims. */
   choseAt = 0;
   backOff: BackOff | null = null;
+  /** A whole round has found no victim, and none was found since. */
+  hasNoVictim = false;
+  /** The size of the group that a lack of memory allows until the next step (size.ts). */
+  pressure: { readonly bytes: number; readonly until: number } | null = null;
 
   constructor(leading: LeaderState, store: StoreState) {
     this.leading = leading;

@@ -152,6 +152,7 @@ export function memoryLevelOf({ space: { memory } }: LogSpaceView, group: Group)
 
 /** Whether the group must not grow (rules 2 and 3). */
 export function lacksMemory(node: LogSpaceView, group: Group): boolean {
-  const mayEvict = evictionOf(group.store)?.isExhausted === false;
+  const mayEvict =
+    evictionOf(group.store)?.isExhausted === false && group.evictor?.hasNoVictim !== true;
   return memoryLevelOf(node, group) >= (mayEvict ? MEMORY.OVERFULL : MEMORY.FULL);
 }

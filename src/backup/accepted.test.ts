@@ -18,7 +18,7 @@ const article = (n: number) => [
   `a:${n}`,
   'body',
   numbers(50)
-    .map((word) => `w${n + word}`)
+    .map((word) => `w${50 * n + word}`)
     .join(' '),
 ];
 

@@ -5,6 +5,7 @@
  * 1. The first attempt goes at once. A short search needs no other.
  * 2. Postponed reads wait in one queue, and only the first few are sent again, at most one in a turn.
  *    So the work that they add to a turn is bounded, and so are the moments that stores keep for them.
+ *    A turn's replies wait for its slice. So a turn with other requests has none, unless the last had none.
  * 3. The read's connection sends nothing meanwhile, because the estimate of such a command fills its
  *    limit. So a later attempt cannot see a later write of that connection.
  * 4. A store may lose a read, and another node may take an attempt. The command then begins again. If that
@@ -62,6 +63,7 @@ export class PostponedReads {
   #bytes = 0;
   #labels = 0;
   #attempts = 0;
+  #hasYielded = false;
 
   /** The first attempt of a client's lone READ_COMMANDS. */
   begin(
@@ -144,9 +146,12 @@ export class PostponedReads {
     const unsent = queue.slice(0, REPEATED_READS_MAX).filter(({ isSent }) => !isSent);
     const [read] = unsent.sort((left, right) => left.attempt - right.attempt);
     if (read === undefined) return;
-    read.attempt = ++this.#attempts;
     const { connection, route, slot } = read;
     const group = servingReplica(route);
+    const isApplying = group !== null && group.store.appliedIndex < group.applyThrough;
+    this.#hasYielded = !this.#hasYielded && (isApplying || node.connections.out.requests.count > 0);
+    if (this.#hasYielded) return;
+    read.attempt = ++this.#attempts;
     if (node.phase !== 'serving' || isClosing(node.stopping)) {
       refuseOne(node, connection.requester, slot, 'UNAVAILABLE');
     } else if (group?.rebuild === null && group.store.hooks.postponed!.has(read.label)) {

@@ -32,7 +32,7 @@ export const POSTPONED_READS_MAX = 8;
 export const IDLE_SLICES = { GIVES_WAY: 25, FORGOTTEN: 500 } as const;
 /** Rule 4 applies above this sum. */
 export const SHARED_BYTES_MAX = 64 * 1024 * 1024;
-/** A turn's budget has room for so many slices. A write waits for about three slices. */
+/** A turn's budget has room for so many slices. Each takes about a millisecond. */
 const SLICES_PER_TURN = 8;
 
 const NONE = new Uint8Array(0);

@@ -27,6 +27,7 @@ const DECAY_EVENT = eventKind('decay');
 const POLL_US = 20_000;
 const POLLS_MAX = 150;
 const ARCHIVE_PERMILLE = 500;
+const VALUES_PERMILLE = 600;
 const LOST_LOG_PERMILLE = 200;
 
 interface Plan {
@@ -46,6 +47,7 @@ export class DiskDamage {
   /** A separate stream, so that log losses do not change the other damage. */
   readonly #losses: Stream;
   readonly #archives: Stream;
+  readonly #values: Stream;
 
   constructor(cluster: Cluster, isOver: () => boolean) {
     this.#cluster = cluster;
@@ -53,6 +55,7 @@ export class DiskDamage {
     this.#atlas = cluster.atlas;
     this.#losses = cluster.world.streams.stream('decay:lost-log');
     this.#archives = cluster.world.streams.stream('decay:archive');
+    this.#values = cluster.world.streams.stream('decay:values');
   }
 
   inject(stream: Stream): void {
@@ -106,9 +109,11 @@ export class DiskDamage {
     const wal = this.#cluster.node(node)!.state.wal!;
     let damaged = 0;
     const isForeign = isLog && stream.permille(300);
+    const hasValues = disk.files().some(({ name }) => name.endsWith('.values'));
+    const suffix = hasValues && this.#values.permille(VALUES_PERMILLE) ? '.values' : '.snapshot';
     for (let spots = stream.between(1, 3); spots > 0; spots--) {
       const at = drawUsedSector(disk, stream, (file) =>
-        isLog ? isSegmentOf(wal, file) : file.endsWith('.snapshot'),
+        isLog ? isSegmentOf(wal, file) : file.endsWith(suffix),
       );
       if (at === null) continue;
       damaged += isForeign ? misplaceRun(disk, at, stream) : this.#damageRun(disk, at, stream);

@@ -27,6 +27,7 @@ import { ROUTING_MUTANTS } from './routing.ts';
 import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
+import { VALUE_FILE_MUTANTS } from './value-files.ts';
 import { VECTOR_MUTANTS } from './vectors.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
 import { WAL_MUTANTS } from './wal.ts';
@@ -38,6 +39,7 @@ const BUGS: readonly Mutant[] = [
   ...MEMBERSHIP_MUTANTS,
   ...MEMBER_MUTANTS,
   ...SNAPSHOT_MUTANTS,
+  ...VALUE_FILE_MUTANTS,
   ...CLIENT_MUTANTS,
   ...READ_MUTANTS,
   ...REDIS_MUTANTS,

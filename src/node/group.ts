@@ -43,6 +43,8 @@ export interface Group {
   readonly hashes: HashesState;
   /** Entries up to this index are committed and locally durable, so they may be applied. */
   applyThrough: LogIndex;
+  /** The cold values of the entries up to this index have been read ahead (values/prefetch.ts). */
+  prefetchedIndex: number;
   readonly logReads: GroupReads;
   readonly effects: GroupEffects;
   /** Null while it is in `node.awake`. */

@@ -51,6 +51,7 @@ import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { watchMemory } from './storage/memory-room.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
+import { prefetchEntries } from './values/prefetch.ts';
 import { moveValues } from './values/step.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
@@ -135,6 +136,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   node.peers?.flush(node.now); // send one frame per peer
 
   // Rest.
+  if (node.values.isActive) prefetchEntries(node); // read the cold values that entries will need
   moveEntries(node); // free old entries, read those that members and stores wait for
   if (node.isHousekeeping) {
     reclaimMemory(node); // compact memory, now that no result points into it

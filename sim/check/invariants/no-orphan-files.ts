@@ -1,13 +1,15 @@
 /**
- * memory-bound: a node tracks every WAL and snapshot file on its disk. An orphan file is never
+ * memory-bound: a node tracks every WAL, snapshot and value file on its disk. An orphan file is never
  * removed. It wastes space, and every start reads it again.
  */
-import type { DiskFile } from '../../../src/core/disk.ts';
+
+import { type DiskFile, valueFilePrefix } from '../../../src/core/disk.ts';
 import { snapshotFile } from '../../../src/core/snapshots/names.ts';
 import { isRenaming, type SnapshotsState } from '../../../src/core/snapshots/state.ts';
 import type { WalState } from '../../../src/core/wal/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
+import { checkNamedValueFiles } from './value-files.ts';
 
 const SNAPSHOT_NAME = /^snapshot-(\d+)/;
 
@@ -15,9 +17,11 @@ const SNAPSHOT_NAME = /^snapshot-(\d+)/;
 export function checkNoOrphanFiles(node: NodeState, listed: readonly DiskFile[]): void {
   const { config, phase, wal, groups } = node;
   if (phase !== 'serving' || wal?.phase !== 'ready') return;
+  checkNamedValueFiles(node, listed);
   const isMoving = isMovingFiles(wal);
   const left = listed.find(({ name }) => {
     if (name.startsWith('wal-')) return !isMoving && !isOfLog(wal, name);
+    if (name.endsWith('.values')) return isOrphanValueFile(node, name);
     const id = Number(SNAPSHOT_NAME.exec(name)?.[1] ?? -1);
     // A replacement store examines the old store's files only when it joins the group.
     const group = groups.find((one) => one.id === id);
@@ -25,6 +29,12 @@ export function checkNoOrphanFiles(node: NodeState, listed: readonly DiskFile[])
   });
   if (left === undefined) return;
   violate('memory-bound', `node ${config.id} has left ${left.name} on its disk as an orphan`);
+}
+
+function isOrphanValueFile({ groups }: NodeState, name: string): boolean {
+  const group = groups.find(({ id }) => name.startsWith(valueFilePrefix(id)));
+  if (group?.files.phase !== 'open') return false;
+  return ![...group.store.slab.cold.files.values()].some((file) => file.name === name);
 }
 
 /** Whether WAL files are being removed or renamed. */

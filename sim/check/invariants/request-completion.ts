@@ -43,6 +43,7 @@ export function checkRequestsTracked({
   postponedReads,
   pubsub,
   redelivery,
+  values,
   waiters,
 }: NodeState): void {
   // A paused job holds its requests where they cannot be counted.
@@ -70,6 +71,8 @@ export function checkRequestsTracked({
   const held =
     countHeld(routes) +
     polled.length +
+    [...values.held.values()].filter(({ request }) => request.requester.isOpen(request.slot))
+      .length +
     postponedReads.queue.filter((it) => !it.isSent && it.connection.requester.isOpen(it.slot))
       .length +
     publishes.filter((it) => it.requester.isOpen(it.slot)).length;

@@ -142,6 +142,30 @@ test('a damaged value is never served: its node stops, and rebuilds at its next 
   scenario.finish();
 });
 
+test('a request waits for its cold value while others go on, and followers read ahead', () => {
+  const { scenario, leader, redis } = withBacklog(3);
+  const { nodes } = scenario.world;
+  redis.ask(['SET', 'cold', jobOf(1)], ['HSET', 'job', 'data', jobOf(2)]);
+  scenario.until(() => nodes.every((id) => useAt(scenario, id).coldValues === JOBS + 2));
+  const other = new ScriptedRedisClient(scenario, leader);
+  expect(other.ask('GET k')).toEqual([bulk('v')]);
+  scenario.stallDisk(leader, 60);
+  redis.send(['GET cold']);
+  scenario.until(() => scenario.state(leader).values.held.size === 1);
+  expect(other.ask('GET k')).toEqual([bulk('v')]);
+  expect(scenario.state(leader).values.held.size).toBe(1);
+  expect(redis.texts(1)).toEqual([bulk(jobOf(1))]);
+  expect(redis.ask('HINCRBY job attempts 1')).toEqual([':1\r\n']);
+  scenario.converge();
+  expect(nodes.map((id) => useAt(scenario, id).coldReads > 0)).toEqual([true, true, true]);
+  expect(nodes.map((id) => useAt(scenario, id).blockingReads)).toEqual([0, 0, 0]);
+  // A later request of the connection never overtakes one that waits.
+  redis.ask(['SET', 'cold', jobOf(3)]);
+  scenario.until(() => useAt(scenario, leader).coldValues === JOBS + 2);
+  expect(redis.ask('GETDEL cold', 'EXISTS cold')).toEqual([bulk(jobOf(3)), ':0\r\n']);
+  scenario.finish();
+});
+
 test('a full disk refuses growth, and the queue still drains and frees its files', () => {
   const { scenario, redis } = withBacklog(1, { diskReserveBytes: 2_000_000 });
   scenario.takeFirstSnapshot(1);

@@ -29,7 +29,7 @@ export function dropReplicas(node: PlacementView): void {
   for (const group of node.groups.filter(({ id }) => id !== CATALOG_GROUP)) {
     const { heard } = group.route;
     const { cold } = group.store.slab;
-    const isAway = heard !== null && homes?.[group.id]!.includes(node.config.id) === false;
+    const isAway = heard !== null && homes?.[group.id]?.includes(node.config.id) === false;
     cold.isClosing = isAway && isOut(group, heard);
     if (cold.isClosing && cold.tasks === 0 && isIdle(node, group)) drop(node, group, heard!);
   }

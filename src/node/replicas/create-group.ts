@@ -172,6 +172,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     files,
     hashes,
     applyThrough: raft.appliedIndex,
+    prefetchedIndex: 0,
     logReads: new GroupReads(),
     effects: new GroupEffects(),
     sleep: null,

@@ -34,6 +34,8 @@ import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { withDrawnId } from '../spreading/group-sessions.ts';
 import { crossingDetail } from '../spreading/planner.ts';
 import { type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
+import { holdForValues, takeReady } from '../values/prefetch.ts';
+import type { HeldRequest } from '../values/state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import { mayHoldRequests } from './users.ts';
@@ -48,12 +50,18 @@ export function routeRequests(node: RoutingView): void {
   for (const route of node.routes) unpark(node, route);
   if (node.heldPublishes.byConnection.size > 0) node.heldPublishes.release(node, send);
   if (node.postponedReads.queue.length > 0) node.postponedReads.resend(node, routeTo);
+  const { held } = node.values;
+  if (held.size > 0) for (const ready of takeReady(node)) sendHeld(node, ready);
   const { out } = node.connections;
   const { requests } = out;
   let request: RoutedRequest | null = null;
   for (let row = 0; row < requests.count; row++) {
     const connection = node.connections.find(requests.connection[row]!);
     if (connection === null) continue;
+    if (held.size > 0 && held.has(connection)) {
+      sendHeld(node, held.get(connection)!);
+      held.delete(connection);
+    }
     const { requester } = connection;
     request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
     routeRow(node, connection, row, request);
@@ -194,7 +202,16 @@ function routeTo(node: RoutingView, route: Route, connection: Connection, given:
   else if (isStale(connection, request)) sendStale(node, route.id, request);
   else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
     node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
-  } else send(node, route.id, request);
+  } else if (!node.values.isActive || !holdForValues(node, route, connection, request)) {
+    send(node, route.id, request);
+  }
+}
+
+/** The request has waited for its cold values (values/prefetch.ts). It may have been refused meanwhile. */
+function sendHeld(node: RoutingView, { route, request }: HeldRequest): void {
+  if (!request.requester.isOpen(request.slot)) return;
+  if (isClosing(node.stopping)) refuseOne(node, request.requester, request.slot, 'UNAVAILABLE');
+  else send(node, route.id, request);
 }
 
 /** With several groups no node leads them all. So a connection is redirected only for the group that it has named. */

@@ -1,4 +1,5 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
+
 import type { Millis } from '../../base/units.ts';
 import type { SharedFields } from '../common.ts';
 import type { DirectoryFields, LivenessView } from '../directory/view.ts';
@@ -13,6 +14,7 @@ import type { ReplicasFields } from '../replicas/view.ts';
 import type { FreshnessView, ReplicationFields } from '../replication/view.ts';
 import type { RefusalView, RequestsFields, StoreJobView } from '../requests/view.ts';
 import type { SpreadingFields } from '../spreading/view.ts';
+import type { ValuesView } from '../values/view.ts';
 import type { ArrivalView } from '../waiters/view.ts';
 import type { WatchFields } from '../watch/view.ts';
 import type { PostponedReads } from './postponed-reads.ts';
@@ -25,7 +27,8 @@ export interface RoutingFields {
   nextSweep: Millis;
 }
 
-export type RoutingView = RoutingFields &
+export type RoutingView = ValuesView &
+  RoutingFields &
   Pick<SharedFields, 'cluster' | 'previousTurnAt'> &
   Pick<RequestsFields, 'running' | 'scriptCosts' | 'storeBudget'> &
   Pick<SpreadingFields, 'crossings' | 'forwarded' | 'planner'> &

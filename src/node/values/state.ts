@@ -1,10 +1,32 @@
 /** The work on the value files of a node. step.ts explains it. */
+import { newCommandView } from '../../core/command.ts';
 import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
 import type { Batch } from '../../core/engine/cold/spill.ts';
-import type { ValueFile } from '../../core/engine/cold/values.ts';
+import type { ColdValues, ValueFile } from '../../core/engine/cold/values.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { SnapshotFile } from '../../core/snapshots/work.ts';
+import type { Connection } from '../clients/connection.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { Summary } from '../requests/summary.ts';
+import type { Route } from '../route.ts';
+
+/** A read of one stored item ahead of its request (prefetch.ts). The item is kept `until` then. */
+export interface Prefetch {
+  readonly cold: ColdValues;
+  readonly id: number;
+  readonly length: number;
+  readonly until: number;
+  isDone: boolean;
+}
+
+/** A request that waits for its values, at most `until` then. */
+export interface HeldRequest {
+  readonly route: Route;
+  readonly request: RoutedRequest;
+  readonly awaited: readonly Prefetch[];
+  readonly until: number;
+}
 
 /** What a task yields to go on in the next turn, or with the next periodic slice. */
 export type Pause = 'next-turn' | 'next-slice';
@@ -83,4 +105,13 @@ export class ValueWork {
   /** Completed reads of snapshots that are being loaded, which wait for that. */
   heldLoads: { readonly group: number; readonly completion: DiskCompletion }[] = [];
   exportCount = 0;
+  /** The prefetches that are being read, by ticket, those that have ended, and the bytes of both. */
+  readonly reads = new Map<number, Prefetch>();
+  readonly prefetched = new Set<Prefetch>();
+  prefetchedBytes = 0;
+  /** They read the requests and entries whose keys are prefetched. Routing is using the node's own summary. */
+  readonly summary = new Summary();
+  readonly head = newCommandView();
+  /** The oldest first. */
+  readonly held = new Map<Connection, HeldRequest>();
 }

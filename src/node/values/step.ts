@@ -42,7 +42,9 @@ export function moveValues(node: ValuesView): void {
   if (values.tasks.length > 0) resumeTasks(node, isSlice);
   values.isUrgent = false;
   values.isBehind = false;
-  values.isActive = isInUse(node) || values.tasks.length + values.heldLoads.length > 0;
+  values.isActive =
+    isInUse(node) ||
+    values.tasks.length + values.heldLoads.length + values.held.size + values.prefetchedBytes > 0;
   if (values.isActive && node.failure === null) {
     const replicas = [
       ...node.groups.map(({ store, files }) => replicaOf(node, store, files)),
@@ -129,4 +131,7 @@ export function paceLoad(node: ValuesView, group: number, completion: DiskComple
 
 /** While the work is active, it needs turns even if the node is idle. */
 export const valuesDeadline = ({ values, now }: ValuesView): number =>
-  values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt);
+  Math.min(
+    values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt),
+    values.held.values().next().value?.until ?? Number.POSITIVE_INFINITY,
+  );

@@ -5,6 +5,7 @@
 import type { DiskCompletion } from '../../core/disk.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
+import { takePrefetched } from './prefetch.ts';
 import { Replica, type Steps, type Task } from './state.ts';
 import type { ValuesView } from './view.ts';
 
@@ -24,7 +25,9 @@ export function startTask(node: ValuesView, replica: Replica, steps: Steps): voi
   resume(node, task);
 }
 
-export function taskCompleted({ values }: ValuesView, completion: DiskCompletion): void {
+export function taskCompleted(node: ValuesView, completion: DiskCompletion): void {
+  if (takePrefetched(node, completion)) return;
+  const { values } = node;
   const task = values.waiting.get(completion.ticket)!;
   values.waiting.delete(completion.ticket);
   task.completion = completion;

@@ -88,7 +88,7 @@ export class Slab {
   #searchAtUnits = 0;
   usedUnits = 0;
   freeUnits = 0;
-  /** Records of more than 2 KiB. */
+  /** Records of more than 2 KiB. Both counts include the stubs of such values. */
   largeRecords = 0;
   /** Records of at least HUGE_BYTES. */
   hugeRecords = 0;

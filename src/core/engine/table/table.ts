@@ -41,7 +41,7 @@ import {
 } from './record.ts';
 import { RecordShare } from './record-share.ts';
 import { SHARD_SHIFT, SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
-import type { Slab } from './slab.ts';
+import { HUGE_BYTES, type Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
@@ -518,6 +518,9 @@ export class Table {
     if (!record.isCold) return;
     this.coldBytes += sign * record.valueBytes;
     this.slab.cold.count(record, sign);
+    // The estimate of a request goes by these two.
+    if (record.valueBytes >= LARGE_BYTES) this.slab.largeRecords += sign;
+    if (record.valueBytes >= HUGE_BYTES) this.slab.hugeRecords += sign;
   }
 
   #countTyped(sign: number): void {

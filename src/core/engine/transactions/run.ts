@@ -34,7 +34,7 @@ import { PHASE, RUN } from './progress.ts';
 const NONE = new Uint8Array(0);
 const PREFETCHED_STEPS_MIN = 4;
 /** 1 for the operations that never look at the value that a key has. */
-const NEEDS_NO_VALUE = new Uint8Array(256);
+export const NEEDS_NO_VALUE = new Uint8Array(256);
 for (const operation of [TX.CHECK, TX.LENGTH, TX.TTL, TX.EXPIRE_TIME, TX.SET, TX.DELETE]) {
   NEEDS_NO_VALUE[operation] = 1;
 }

@@ -1,0 +1,45 @@
+/** Bugs in keeping values on disk. */
+import { mutantsOf } from './mutant.ts';
+
+export const VALUE_FILE_MUTANTS = mutantsOf('cluster', [
+  {
+    id: 'COLD1',
+    tier: 2,
+    violates: ['DUR'],
+    note: 'a dead value file is removed although a snapshot names it',
+    edits: [
+      {
+        file: 'src/node/values/garbage.ts',
+        find: 'dead.filter((file) => !named.has(file));',
+        replace: 'dead;',
+      },
+    ],
+  },
+  {
+    id: 'COLD2',
+    tier: 2,
+    violates: ['SMS', 'LIN'],
+    note: 'a cold value is used without a check of its CRC',
+    edits: [
+      {
+        file: 'src/core/engine/cold/values.ts',
+        find: 'end <= item.length && crc32c(item, valueAt, end) === stub.valueCrc;',
+        replace: 'end <= item.length;',
+      },
+    ],
+  },
+  {
+    id: 'COLD3',
+    tier: 2,
+    violates: ['SMS'],
+    note: 'the wait for a cold value counts as work, so a script ends only on some replicas',
+    edits: [
+      {
+        file: 'src/core/engine/state.ts',
+        find: 'if (scratch.transaction.call.isInScript || budget.isSpent) return;',
+        replace:
+          'budget.spent += 16 * WAIT_WORK;\n  if (scratch.transaction.call.isInScript) return;',
+      },
+    ],
+  },
+]);

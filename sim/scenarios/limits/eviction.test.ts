@@ -6,6 +6,7 @@ import { cacheOf, evictionOf } from '../../../src/core/features/eviction/evictio
 import { fillOf } from '../../../src/core/features/eviction/fill.ts';
 import { hotKeys } from '../../../src/node/cache/hot-keys.ts';
 import { MEMORY, noteMemoryReport } from '../../../src/node/storage/memory-room.ts';
+import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { CacheClients } from '../../workloads/redis/cache-clients.ts';
 import { type Knobs, startScenario, startSettled } from '../directed.ts';
@@ -202,6 +203,19 @@ test("a follower's lack of memory evicts before it refuses a write", () => {
   }
   expect([client.count(cache), client.count(jobs)]).toEqual([0, 170]);
   expect(client.say('SET j:last v')).toMatch(/^OOM/);
+});
+
+test('eviction reads no value that has left the memory', () => {
+  const settings = 'maxmemory-policy allkeys-lru cache-size 1mb';
+  const { scenario, leader, client } = start(settings, { storeMemoryBytesMax: 1 }, 1);
+  const value = 'v'.repeat(400);
+  client.ask(...names('s', 0, 20).map((key) => `SET ${key} ${value}`));
+  client.ask(...names('h', 0, 20).map((key) => `HSET ${key} f ${value}`));
+  const use = () => memoryUseOf(scenario.state(leader));
+  scenario.until(() => use().coldValues >= 40);
+  client.say('CONFIG SET cache-size 1');
+  scenario.pass(300);
+  expect([client.say('DBSIZE'), use().coldReads]).toEqual(['0', 0]);
 });
 
 test('cache-size needs feature level 8', () => {

@@ -18,7 +18,7 @@ import { latin1 } from '../../../commands/arguments.ts';
 import { type Events, renewHooks } from '../../../engine/hooks.ts';
 import type { Postponed } from '../../../engine/roles.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { readRecord } from '../../../engine/table/record.ts';
+import { HEAD_ONLY, readRecord } from '../../../engine/table/record.ts';
 import type { Table } from '../../../engine/table/table.ts';
 import type { ResultLane } from '../../../results.ts';
 import { STATUS } from '../../../types.ts';
@@ -165,12 +165,14 @@ export class PostponedReads implements Postponed {
   #keepRecord({ database, slab, address }: Table): void {
     if (database !== 0) return;
     const { record } = this.#state.scratch;
-    readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
     if (!record.isTyped) return;
     for (const { moment } of this.kept) {
       if (KEY_TYPES[moment.definition!.keyType] !== record.bytes[record.valueAt]) continue;
       const name = nameIn(record.bytes, record);
-      if (coversKey(moment.definition!, name)) moment.keepValue(name, record);
+      if (!coversKey(moment.definition!, name)) continue;
+      readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+      moment.keepValue(name, record);
     }
     this.#bound();
   }

@@ -17,7 +17,13 @@ import {
 } from '../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { recordsOf } from '../core/engine/stored-records.ts';
-import { hasPassed, isLease, NO_DEADLINE, type RecordView } from '../core/engine/table/record.ts';
+import {
+  HEAD_ONLY,
+  hasPassed,
+  isLease,
+  NO_DEADLINE,
+  type RecordView,
+} from '../core/engine/table/record.ts';
 import { logicalBytesOf } from '../core/engine/table/table.ts';
 import { Draft } from '../core/engine/transactions/draft.ts';
 import { AWAITING_USERS_RECORD } from '../core/features/follow/phases.ts';
@@ -104,13 +110,19 @@ export function* itemsOf(
 ): Generator<Item> {
   for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
     const { database } = table;
-    yield* itemsAmong({ state, database, records: () => recordsOf(table) }, time, wants, level);
+    yield* itemsAmong(
+      { state, database, records: () => recordsOf(table, HEAD_ONLY) },
+      time,
+      wants,
+      level,
+    );
   }
 }
 
 interface Database {
   readonly state: StoreState;
   readonly database: number;
+  /** Of a cold record, it yields only the head. */
   readonly records: () => Iterable<RecordView>;
 }
 
@@ -123,9 +135,11 @@ export function* itemsAmong(
   const opened = opener(state, time);
   const isLeased = leasedAmong(state, records());
   for (const record of records()) {
-    const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record;
     const deadline = state.leaseClock.deadlineOf(record);
-    if (hasPassed(deadline, time) || !wants(database, bytes, keyAt, keyAt + keyBytes)) continue;
+    const keyEnd = record.keyAt + record.keyBytes;
+    if (hasPassed(deadline, time) || !wants(database, record.bytes, record.keyAt, keyEnd)) continue;
+    if (record.isCold) state.slab.cold.borrow(record);
+    const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record;
     yield {
       database,
       key: bytes.subarray(keyAt, keyAt + keyBytes),

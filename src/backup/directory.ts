@@ -10,6 +10,7 @@ import { attempt } from '../base/attempt.ts';
 import { logIndex, type Millis } from '../base/units.ts';
 import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import type { DiskCompletion, DiskOperation } from '../core/disk.ts';
+import { ColdValues } from '../core/engine/cold/values.ts';
 import type { SnapshotHead } from '../core/engine/snapshot/format.ts';
 import { entryStamp, isControlEntry } from '../core/entry.ts';
 import { decodeIdentity } from '../core/identity/format.ts';
@@ -203,6 +204,16 @@ export function snapshotsOf({ path, group, snapshotIndex }: Survivor): SnapshotF
     });
 }
 
+/** The files of a group's values, and how many of them the node has marked as damaged. They are not read. */
+export function valueFilesOf({ path, group }: Survivor) {
+  const { files } = reading(path, () => run(path, { kind: 'list' }));
+  const cold = Object.assign(new ColdValues(), { group });
+  cold.open(files);
+  const all = [...cold.files.values()];
+  const bytes = all.reduce((sum, file) => sum + file.bytes, 0);
+  return { count: all.length, bytes, damaged: all.filter((it) => it.isCondemned).length };
+}
+
 function headOf(start: Uint8Array, fileBytes: number): SnapshotHead | string {
   const header = readHeader(start);
   if (header === 'too-new') return 'has a newer format';
@@ -230,7 +241,7 @@ export async function replicaOf(
   const replica: Replica =
     snapshotIndex === 0
       ? new Replica(group)
-      : await Replica.load(contentOf(file, progress), group, file);
+      : await Replica.load(contentOf(file, progress), group, file, path);
   const { appliedIndex, appliedTerm } = replica.state;
   if (appliedIndex !== snapshotIndex || appliedTerm !== snapshotTerm) {
     throw damaged(file, 'is not the snapshot that the log continues');
@@ -246,6 +257,7 @@ export async function replicaOf(
     if (!replayEntry(replica.state, entry, omissions, apply)) break;
     progress.show('replaying the log', done, entries.length);
   }
+  replica.values.check(progress);
   return replica;
 }
 

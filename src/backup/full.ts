@@ -200,7 +200,8 @@ export async function* contentOf(
   if (header === null || bytes < header.contentBytes) {
     throw new BackupError('UNAVAILABLE', "the node's snapshot broke off");
   }
-  if (crc !== header.contentCrc || header.meta.group !== group || header.meta.index < index) {
+  const isWhole = crc === header.contentCrc && !header.hasStubs;
+  if (!isWhole || header.meta.group !== group || header.meta.index < index) {
     throw new BackupError('SNAPSHOT_DAMAGED', `the node's snapshot of group ${group} is damaged`);
   }
 }

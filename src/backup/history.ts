@@ -7,7 +7,7 @@ import { CHANGE, ChangeLane } from '../core/engine/change-lane.ts';
 import { countOfTyped, quotaOfTyped, TYPED } from '../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { recordAt, recordsOf } from '../core/engine/stored-records.ts';
-import type { RecordView } from '../core/engine/table/record.ts';
+import { HEAD_ONLY, type RecordView } from '../core/engine/table/record.ts';
 import { keyRing } from '../core/router/ring.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
@@ -91,7 +91,7 @@ function reportSnapshot(store: StoreState, time: number, question: Question): vo
   const { key, database, wantsEtcd, report } = question;
   if (database !== null) {
     const table = tableIn(store, database);
-    const state = stateOf(store, question, table ? recordsOf(table) : []);
+    const state = stateOf(store, question, table ? recordsOf(table, HEAD_ONLY) : []);
     report({ time, event: 'snapshot', state });
   }
   if (!wantsEtcd) return;

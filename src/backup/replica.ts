@@ -4,6 +4,7 @@ import { accelerateCrc32c } from '../base/crc32c.ts';
 import { hashToHex } from '../base/hash.ts';
 import type { GroupId, Millis } from '../base/units.ts';
 import { store } from '../core/apply/step.ts';
+import { DamagedValue } from '../core/engine/cold/values.ts';
 import {
   BLOCK_HEADER_BYTES,
   decodeHead,
@@ -32,6 +33,7 @@ import { isOfOtherHistory, otherHistoryText } from './joining.ts';
 import { listLogs, openLog, outermost, reachOf, timesIn } from './log-file.ts';
 import type { ReadEntry } from './manifest.ts';
 import type { Chunks } from './places/place.ts';
+import { ReplicaValues } from './replica-values.ts';
 import { type GroupPlan, stateIn } from './timeline.ts';
 
 const SLICE_BYTES = 1024 * 1024;
@@ -69,21 +71,27 @@ export function useHelper() {
 export class Replica {
   readonly state: StoreState;
   readonly out = newStoreOut();
+  readonly values: ReplicaValues;
 
-  constructor(group: number, expiredPerEntryMax: number = NODE_DEFAULTS.expiredPerEntryMax) {
+  constructor(
+    group: number,
+    expiredPerEntryMax: number = NODE_DEFAULTS.expiredPerEntryMax,
+    directory = '',
+  ) {
     const { allocate, keyLookup } = openMemory(useHelper());
     const { regionBytes, preimageBytesMax } = NODE_DEFAULTS;
     const scripts = { engine: luaEngine(), ringOf, ran() {}, log() {} };
     const sizes = { regionBytes, expiredPerEntryMax, preimageBytesMax };
     this.state = store.init({ group, allocate, keyLookup, stemmers: snowball, scripts, ...sizes });
+    this.values = new ReplicaValues(this.state, directory);
   }
 
-  /** The first chunk has the whole HEAD block. `path` is for messages. */
-  static async load(chunks: Chunks, group: number, path: string): Promise<Replica> {
+  /** The first chunk has the whole HEAD block. `path` is for messages. `directory` has the files that stubs name. */
+  static async load(chunks: Chunks, group: number, path: string, directory = ''): Promise<Replica> {
     let replica: Replica | null = null;
     for await (const bytes of chunks) {
       if (replica === null) {
-        replica = new Replica(group, headIn(bytes, group)?.expiredPerEntryMax);
+        replica = new Replica(group, headIn(bytes, group)?.expiredPerEntryMax, directory);
         replica.step({ kind: 'load-begin', rebuild: false });
       }
       replica.step({ kind: 'load', bytes: plain(bytes) });
@@ -92,6 +100,8 @@ export class Replica {
     const fault = replica === null ? 'TRUNCATED' : replica.out.failed;
     if (fault === null) return replica!;
     if (fault === 'TOO_NEW') throw new BackupError(TOO_NEW.code, `${path}: ${TOO_NEW.detail}`);
+    if (fault === 'LACKS_VALUES')
+      throw damaged(path, 'names a value file that is missing or cut short');
     if (fault === 'UNKNOWN_TYPE')
       throw new BackupError(UNKNOWN_TYPE.code, `${path}: ${UNKNOWN_TYPE.detail}`);
     throw damaged(path, `has an invalid snapshot of group ${group} (${fault})`);
@@ -106,7 +116,12 @@ export class Replica {
   step(event: StoreEvent): void {
     clearStoreOut(this.out, event.kind === 'resume');
     this.state.budget.spent = 0;
-    store.step(this.state, event, 0 as Millis, this.out);
+    if (['load', 'load-end', 'apply'].includes(event.kind)) this.values.relieve();
+    try {
+      store.step(this.state, event, 0 as Millis, this.out);
+    } catch (error) {
+      throw error instanceof DamagedValue ? this.values.faultOf(error.file.name) : error;
+    }
   }
 
   /** Throws BACKUP_DAMAGED unless the entry is the next one of this log. */
@@ -138,14 +153,17 @@ export class Replica {
     state.budget.limit = Number.POSITIVE_INFINITY;
   }
 
+  /** A full snapshot, which has every value. */
   *snapshot(): Generator<Uint8Array> {
     const { config, appliedIndex: index, appliedTerm: term, configuration } = this.state;
     const meta = { group: config.group as GroupId, index, term, configuration: configuration! };
     this.step({ kind: 'snapshot-begin', meta });
-    do {
-      this.step({ kind: 'snapshot-slice', bytesMax: SLICE_BYTES });
-      yield this.out.snapshot!;
-    } while (!this.out.snapshotDone);
+    const nextSlice = (bytesMax: number): Uint8Array => {
+      this.step({ kind: 'snapshot-slice', bytesMax });
+      return this.out.snapshot!;
+    };
+    if (this.state.slab.cold.stubs > 0) yield* this.values.exported(nextSlice);
+    else while (this.state.snapshot !== null) yield nextSlice(SLICE_BYTES);
   }
 }
 

@@ -13,12 +13,14 @@ const SLOT_BYTES = 16;
 const SLOTS_READ = 16;
 const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** Returns fewer bytes at the end of the file. The rest of their buffer is zero. */
 export function readAt(fd: number, position: number, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
-  for (let at = 0, count = 1; at < length && count > 0; at += count) {
+  let at = 0;
+  for (let count = 1; at < length && count > 0; at += count) {
     count = readSync(fd, bytes, at, length - at, position + at);
   }
-  return bytes;
+  return bytes.subarray(0, at);
 }
 
 /** What a cursor needs to read a tree. The address of a page is its id, and each has its own bytes. */

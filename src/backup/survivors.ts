@@ -257,7 +257,7 @@ function lossIn(sources: Sources, { state }: Replica): string | undefined {
   const survivors = survivorsOf(sources, group);
   const [best, used] = [survivors[0]!, survivors.find((it) => !sources.passedOver.has(it))!];
   if (best.lastTerm !== used.lastTerm || best.lastIndex !== used.lastIndex) {
-    return `the most recent log of group ${group}, in ${best.path}, has a damaged snapshot`;
+    return `the most recent log of group ${group}, in ${best.path}, has a damaged snapshot or value`;
   }
   const path = sources.directories.find(({ isDamaged }) => isDamaged)?.path;
   if (path !== undefined) {

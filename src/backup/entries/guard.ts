@@ -29,6 +29,8 @@ export function replayEntry(
   try {
     return apply(edited);
   } catch (error) {
+    // A damaged value is no fault of the entry.
+    if (error instanceof BackupError) throw error;
     const running = runningIn(state, edited);
     const isSkipped = skipped.some(({ ordinal }) => ordinal === running?.ordinal);
     const suspect = isSkipped ? null : running;

@@ -1,6 +1,7 @@
 /** Counts the keys of the importer's replicas, because its user may lack the right to ask the source. */
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordsOf } from '../../core/engine/stored-records.ts';
+import { HEAD_ONLY } from '../../core/engine/table/record.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
 
@@ -13,7 +14,7 @@ export function keyCounter(states: readonly StoreState[]): () => Counts {
     for (const table of states.flatMap(({ tables }) => tables)) {
       if (table.database >= DATABASES) continue;
       let { keys } = table;
-      for (const { keyBytes } of mayHaveLongKeys ? recordsOf(table) : []) {
+      for (const { keyBytes } of mayHaveLongKeys ? recordsOf(table, HEAD_ONLY) : []) {
         if (keyBytes > KEY_BYTES_MAX) keys--;
       }
       hasLongKeys ||= keys < table.keys;

@@ -27,11 +27,15 @@ export const TEXT_FORM: Form = {
     return lines;
   },
 
-  group({ group, term, votedFor, snapshotIndex, lastIndex, snapshots }) {
+  group({ group, term, votedFor, snapshotIndex, lastIndex, snapshots, valueFiles }) {
     const vote = votedFor === null ? 'no vote' : `voted for node ${votedFor}`;
     const log =
       lastIndex > snapshotIndex ? `entries ${snapshotIndex + 1} to ${lastIndex}` : 'no entries';
-    return [`group ${group}: term ${term}, ${vote}, ${log}`, ...snapshots.map(snapshotLine)];
+    const lines = [`group ${group}: term ${term}, ${vote}, ${log}`, ...snapshots.map(snapshotLine)];
+    const { count, bytes, damaged } = valueFiles;
+    const marked = damaged > 0 ? `, ${damaged} marked as damaged` : '';
+    const values = `${countText(count, 'value file')}, ${sizeText(bytes)}${marked}`;
+    return count === 0 ? lines : [...lines, `  ${values}; \`kv recover\` checks them`];
   },
 
   entry({ group, index, term, time, bytes, kind, members }, requests) {

@@ -1,5 +1,10 @@
 /** What `kv inspect` finds in a directory. It applies no entry, so no entry can make it fail. */
-import { type Directory, type Survivor, snapshotsOf } from '../../backup/directory.ts';
+import {
+  type Directory,
+  type Survivor,
+  snapshotsOf,
+  valueFilesOf,
+} from '../../backup/directory.ts';
 import { hashText } from '../../backup/replica.ts';
 import { getU64, isSafeU64 } from '../../base/bytes.ts';
 import { requestsOf } from '../../core/apply/entry-summary.ts';
@@ -27,7 +32,8 @@ export function groupReport(survivor: Survivor) {
     head: head && headReport(head),
   }));
   const vote = { term: hardState.term, votedFor: hardState.votedFor?.id ?? null };
-  return { type: 'group', group, ...vote, snapshotIndex, lastIndex, lastTerm, snapshots } as const;
+  const files = { snapshots, valueFiles: valueFilesOf(survivor) };
+  return { type: 'group', group, ...vote, snapshotIndex, lastIndex, lastTerm, ...files } as const;
 }
 
 /** The head's settings also hold the seed of the hash tables, which is a secret. */

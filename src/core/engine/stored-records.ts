@@ -5,10 +5,10 @@ import { newRecordView, type RecordView, readRecord } from './table/record.ts';
 import type { Table } from './table/table.ts';
 
 /** Yields one view, which it reuses for each record. */
-export function* recordsOf(table: Table): Generator<RecordView> {
+export function* recordsOf(table: Table, isHeadOnly = false): Generator<RecordView> {
   const [record, walk, { slab }] = [newRecordView(), new TableIterator(table), table];
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
+    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record, isHeadOnly);
     yield record;
   }
 }

@@ -1,0 +1,155 @@
+/** The tools on a real node whose values lie on disk, while their own values go to scratch files. */
+import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import * as inspect from '../cli/inspect/command.ts';
+import * as recover from '../cli/recover.ts';
+import { runCaptured } from '../cli/testing/captured.ts';
+import { coldBytes } from '../core/engine/totals.ts';
+import { until } from '../runtime/testing/cluster.ts';
+import { replicaAt } from './replica.ts';
+import { SCRATCH } from './replica-values.ts';
+import { nextEntry } from './restore/settling.ts';
+import { recover as recoverFrom } from './survivors.ts';
+import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
+import { numbers, start } from './testing/standby-stage.ts';
+import { type Plan, planLatest } from './timeline.ts';
+import { verifyArchive } from './verify.ts';
+
+const KEYS = 120;
+const kv = (...args: string[]) => runCaptured([recover, inspect], args);
+const textOf = (name: string): string => `${name}.`.repeat(1000).slice(0, 2000);
+
+beforeEach(() => {
+  const usual = { ...SCRATCH };
+  Object.assign(SCRATCH, { budgetBytes: 32 * 1024, fileBytes: 64 * 1024 });
+  return () => void Object.assign(SCRATCH, usual);
+});
+
+async function write(node: LoneNode, round: string): Promise<void> {
+  const commandsOf = (n: number) => [
+    ['SET', `string${n}`, textOf(`s${round}${n}`)],
+    ['HSET', `hash${n}`, round, textOf(`h${n}`).slice(0, 400)],
+    ['RPUSH', 'list', textOf(`l${round}${n}`)],
+    ['XADD', 'stream', '*', 'job', textOf(`x${round}${n}`)],
+    ['APPEND', `appended${n % 10}`, textOf(round).slice(0, 300)],
+  ];
+  for (let first = 0; first < KEYS; first += 10)
+    await node.client.callAll(numbers(10).flatMap((n) => commandsOf(first + n)));
+}
+
+async function coldNode(): Promise<LoneNode> {
+  const node = await LoneNode.boot({}, { storeMemoryBytesMax: 1, trailingEntries: 0 });
+  await write(node, 'a');
+  await until(() => node.members[0]!.daemon.node.state.groups[0]!.store.slab.cold.stubs > 3 * KEYS);
+  return node;
+}
+
+const contentOf = (node: LoneNode) =>
+  node.client.callAll([
+    ...numbers(KEYS).flatMap((n) => [
+      ['GET', `string${n}`],
+      ['HGETALL', `hash${n}`],
+      ['GET', `appended${n}`],
+    ]),
+    ['LRANGE', 'list', 0, -1],
+    ['XRANGE', 'stream', '-', '+'],
+  ]);
+
+async function restored(plan: Plan) {
+  const target = await LoneNode.boot();
+  await target.restore(plan);
+  return await contentOf(target);
+}
+
+const replayed = ({ archive, groups }: Plan) => replicaAt(archive, groups[0]!, new Transcript());
+
+test('an archive of cold data verifies and restores, with most values outside the memory', async () => {
+  const [node, place] = [await coldNode(), new MemoryPlace()];
+  const follower = await node.follow(place);
+  await write(node, 'b');
+  await follower.stop();
+  const plan = planLatest(await archiveIn(place));
+  expect(await verifyArchive(plan.archive, new Transcript())).toEqual([]);
+  expect(coldBytes((await replayed(plan)).state)).toBeGreaterThan(4 * KEYS * 2000);
+  expect(await restored(plan)).toEqual(await contentOf(node));
+});
+
+test('`kv recover` copies the values of a snapshot with stubs, and never hides a lost one', async () => {
+  const node = await coldNode();
+  await node.compact();
+  await write(node, 'b');
+  const content = await contentOf(node);
+  await node.stop();
+  expect((await kv('inspect', node.path)).text).toMatch(/ \d+ value files?, /);
+  const place = new MemoryPlace();
+  const destination = async () => ({ place, name: 'recovered.apexkv' });
+  await recoverFrom({ paths: [node.path], progress: new Transcript(), destination });
+  expect(await restored(planLatest(await archiveIn(place)))).toEqual(content);
+
+  const [copy, file] = [join(node.directory, 'copy'), join(node.directory, 'out.apexkv')];
+  cpSync(node.path, copy, { recursive: true });
+  const paths = readdirSync(copy).flatMap((it) => (it.endsWith('.values') ? join(copy, it) : []));
+  const refusal = async (cause: RegExp) => {
+    for (const words of [[], ['--to', file]]) {
+      const { status, text } = await kv('recover', copy, ...words);
+      expect([status !== 0, text, existsSync(file)]).toEqual([
+        true,
+        expect.stringMatching(cause),
+        false,
+      ]);
+    }
+    expect(await kv('recover', copy, node.path)).toEqual({
+      status: 0,
+      text: expect.stringContaining('trying the next directory'),
+    });
+  };
+  for (const path of paths) writeFileSync(path, Buffer.alloc(statSync(path).size, 7));
+  await refusal(/BACKUP_DAMAGED \S+\.values has a damaged value/);
+  for (const path of paths) rmSync(path);
+  await refusal(/BACKUP_DAMAGED \S+ names a value file that is missing/);
+});
+
+test('`kv recover` finds a damaged value that no entry reads', async () => {
+  const node = await coldNode();
+  await node.compact();
+  await node.stop();
+  const path = join(node.path, readdirSync(node.path).find((it) => it.endsWith('.values'))!);
+  writeFileSync(path, Buffer.alloc(100, 7), { flag: 'r+' });
+  const { status, text } = await kv('recover', node.path);
+  expect([status !== 0, text]).toEqual([true, expect.stringContaining('has a damaged value')]);
+});
+
+test('a standby follows cold data', async () => {
+  const { source, target, follow, differences } = await start(await coldNode(), 1);
+  await follow();
+  for (const round of ['b', 'c']) {
+    await write(source, round);
+    await source.run('LPOP list 50', 'XTRIM stream MAXLEN 100');
+    expect(await differences()).toEqual([]);
+  }
+  expect(target.members[0]!.daemon.node.state.groups[0]!.store.tables[0]!.keys).toBe(2 * KEYS + 12);
+});
+
+test('scratch files stay within a few times the data, although old values are scattered in them', async () => {
+  const replica = await replayed(await (await coldNode()).backUp());
+  for (let n = 0; n < 2000; n++) {
+    const key = n % 25 === 0 ? `old${n}` : `string${n % KEYS}`;
+    replica.apply(nextEntry(replica.state, ['SET', key, textOf(`${n}`)]));
+  }
+  const files = [...replica.state.slab.cold.files.values()];
+  const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
+  expect(bytes).toBeLessThan(3 * coldBytes(replica.state));
+  expect(Buffer.concat([...replica.snapshot()]).includes(textOf('50'))).toBe(true);
+});
+
+test('without a folder for scratch files, a restore warns and keeps the values in memory', async () => {
+  const [node, target] = [await coldNode(), await LoneNode.boot()];
+  const plan = await node.backUp();
+  const said = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  vi.stubEnv('TMPDIR', join(node.directory, 'missing'));
+  onTestFinished(() => void [vi.unstubAllEnvs(), said.mockRestore()]);
+  await target.restore(plan);
+  expect(said).toHaveBeenCalledWith(expect.stringContaining('values stay in memory'));
+  expect(await contentOf(target)).toEqual(await contentOf(node));
+});

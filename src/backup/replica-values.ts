@@ -1,0 +1,217 @@
+/**
+ * The values of a tool's store that lie in files: in those of a node's directory, and in scratch files.
+ *
+ * 1. Whenever the store has grown by its budget, all values that can leave go to scratch files.
+ * 2. Scratch files have no name, so they vanish with the process, or when the store is collected.
+ * 3. A standby runs for months, so a scratch file that is mostly garbage is emptied and closed.
+ * 4. Without room for scratch files, the values stay in memory. A node's files are only read.
+ */
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { attempt } from '../base/attempt.ts';
+import { exportSnapshot } from '../core/engine/cold/export.ts';
+import { Batch, gather } from '../core/engine/cold/spill.ts';
+import { Sweep } from '../core/engine/cold/sweep.ts';
+import type { ValueFile } from '../core/engine/cold/values.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
+import { freeSome } from '../core/engine/table/reclaim.ts';
+import { coldBytes } from '../core/engine/totals.ts';
+import { NODE_DEFAULTS } from '../node/config.ts';
+import { makeTemporaryFolder } from '../runtime/disk/temporary-folder.ts';
+import { ValueReads } from '../runtime/disk/value-reads.ts';
+import { type Progress, sizeText } from '../terminal/progress.ts';
+import { BackupError, damaged } from './failure.ts';
+import { readAt } from './spooled-pages.ts';
+
+const MIB = 1024 * 1024;
+/** The budget of all groups together, and the least size of a full scratch file. Tests lower them. */
+export const SCRATCH = { budgetBytes: 64 * MIB, fileBytes: 64 * MIB };
+const PIECE_BYTES = MIB;
+/** Files grow with the data, so that they need few descriptors. An offset has 32 bits. */
+const FILES_WANTED = 64;
+const FILE_BYTES_MAX = 2048 * MIB;
+/** A node may share the disk, and needs this much. */
+const FREE_BYTES_MIN = 1024 * MIB;
+
+const OPEN_FILES = new FinalizationRegistry<() => void>((close) => close());
+
+/** It is a function of its own so that the result does not keep a store alive. */
+const closerOf = (scratch: Map<string, number>, reads: ValueReads) => (): void => {
+  for (const fd of scratch.values()) fs.closeSync(fd);
+  reads.closeAll();
+};
+
+export class ReplicaValues {
+  readonly #state: StoreState;
+  readonly #directory: string;
+  /** The descriptors of the scratch files, by the names that the store has for them. */
+  readonly #scratch = new Map<string, number>();
+  #folder = '';
+  #appending: ValueFile | null = null;
+  /** The least that the store has taken in memory since its values last left. */
+  #lowBytes = 0;
+  #hasWarned = false;
+
+  /** `directory` is that of the node whose snapshot the store will load, or empty. */
+  constructor(state: StoreState, directory: string) {
+    this.#state = state;
+    this.#directory = directory;
+    const { cold } = state.slab;
+    const reads = new ValueReads(directory);
+    // A file that its node has condemned is read too, because its damaged value may be garbage by now.
+    const names = directory === '' ? [] : fs.readdirSync(directory);
+    const sizeOf = (name: string) => attempt(() => fs.statSync(join(directory, name)).size) ?? 0;
+    cold.open(
+      names.filter((it) => it.endsWith('.values')).map((name) => ({ name, bytes: sizeOf(name) })),
+    );
+    cold.onWait = null;
+    cold.readNow = (file, offset, into) => {
+      const fd = this.#scratch.get(file);
+      if (fd === undefined) return reads.readNow(file, offset, into);
+      return attempt(() => fs.readSync(fd, into, 0, into.length, offset)) === into.length;
+    };
+    OPEN_FILES.register(cold, closerOf(this.#scratch, reads));
+  }
+
+  /** Rule 1. It invalidates all views of the store, which must not be paused. */
+  relieve(): void {
+    const { slab, settings, loading } = this.#state;
+    const usedBytes = slab.usedUnits * UNIT_BYTES;
+    const groups = (settings ?? loading?.head?.settings)?.groupCount ?? 1;
+    this.#lowBytes = Math.min(this.#lowBytes, usedBytes);
+    // A lap visits the keys too, so laps become rarer as those grow.
+    const growthMax = Math.max(SCRATCH.budgetBytes / groups, this.#lowBytes / 8);
+    if (usedBytes - this.#lowBytes < growthMax) return;
+    const valueBytesMin = NODE_DEFAULTS.coldValueBytesMin;
+    const limits = { valueBytesMin, bytesMax: PIECE_BYTES, visitsMax: Number.POSITIVE_INFINITY };
+    try {
+      if (loading === null) this.#collectGarbage();
+      do this.#write((batchOf) => gather(this.#state, batchOf, limits));
+      while (slab.hand !== 0);
+    } catch (error) {
+      if (!(error instanceof NoRoom)) throw error;
+      const advice = 'Set TMPDIR to a folder with room for the data';
+      const warning = `warning: values stay in memory, because ${error.message}. ${advice}\n`;
+      if (!this.#hasWarned) process.stderr.write(warning);
+      this.#hasWarned = true;
+    }
+    this.#lowBytes = slab.usedUnits * UNIT_BYTES;
+  }
+
+  /** Throws BACKUP_DAMAGED unless the node's files have every value that the store still needs of them. */
+  check(progress: Progress): void {
+    const files = [...this.#state.slab.cold.files.values()].filter(
+      ({ name, liveBytes }) => liveBytes > 0 && !this.#scratch.has(name),
+    );
+    const total = files.reduce((sum, { bytes }) => sum + bytes, 0);
+    let done = 0;
+    for (const file of files) {
+      if (!this.#sweep(file, false)) throw this.faultOf(file.name);
+      done += file.bytes;
+      progress.show('checking the value files', done, total, sizeText);
+    }
+  }
+
+  /** The full snapshot that the slices of a snapshot with stubs stand for. */
+  *exported(nextSlice: (bytesMax: number) => Uint8Array): Generator<Uint8Array> {
+    const { group } = this.#state.config;
+    const steps = exportSnapshot({ group, file: '', contentAt: 0, pieceBytes: PIECE_BYTES });
+    let step = steps.next();
+    while (step.done !== true) {
+      const { value } = step;
+      if (value.kind === 'read') {
+        step = steps.next(value.file === '' ? nextSlice(value.length) : this.#read(value));
+      } else {
+        yield value.bytes;
+        step = steps.next(value.bytes);
+      }
+    }
+    if (step.value !== null) throw this.faultOf(step.value);
+  }
+
+  faultOf(file: string): BackupError {
+    if (!this.#scratch.has(file))
+      return damaged(join(this.#directory, file), 'has a damaged value');
+    return new BackupError('PLACE_FAILED', `a scratch file in ${this.#folder} is damaged`);
+  }
+
+  /** Returns fewer bytes at the end of the file, and none after an error. */
+  #read({ file, offset, length }: { file: string; offset: number; length: number }): Uint8Array {
+    const own = this.#scratch.get(file);
+    const fd = own ?? attempt(() => fs.openSync(join(this.#directory, file), 'r'));
+    if (fd === null) return new Uint8Array(0);
+    const bytes = attempt(() => readAt(fd, offset, length)) ?? new Uint8Array(0);
+    if (own === undefined) fs.closeSync(fd);
+    return bytes;
+  }
+
+  /** Returns whether every live value of the file is valid. With `isMoving`, those leave the file. */
+  #sweep(file: ValueFile, isMoving: boolean): boolean {
+    // Flushed keys would count as live.
+    freeSome(this.#state, Number.POSITIVE_INFINITY);
+    const sweep = new Sweep(file);
+    while (!sweep.isDone) {
+      const read = sweep.nextRead(PIECE_BYTES);
+      const bytes = this.#read(read);
+      this.#write((batchOf) =>
+        sweep.take(this.#state, bytes, read.length, isMoving ? batchOf : null),
+      );
+    }
+    return sweep.hasFoundAll;
+  }
+
+  /** Rule 3. */
+  #collectGarbage(): void {
+    const { files } = this.#state.slab.cold;
+    for (const file of [...files.values()]) {
+      const fd = this.#scratch.get(file.name);
+      if (fd === undefined || file === this.#appending || 2 * file.liveBytes > file.bytes) continue;
+      this.#sweep(file, true);
+      if (file.liveBytes > 0) throw this.faultOf(file.name);
+      fs.closeSync(fd);
+      this.#scratch.delete(file.name);
+      files.delete(file.number);
+    }
+  }
+
+  /** Writes the values that `fill` adds to a batch, and gives them stubs. */
+  #write(fill: (batchOf: () => Batch) => unknown): void {
+    const batches: Batch[] = [];
+    fill(() => (batches[0] ??= new Batch(this.#fileWithRoom(), 1.25 * PIECE_BYTES)));
+    for (const batch of batches) {
+      const [fd, bytes] = [this.#scratch.get(batch.file.name)!, batch.seal()];
+      const written = attempt(() => fs.writeSync(fd, bytes, 0, bytes.length, batch.offset));
+      if (written !== bytes.length) throw new NoRoom(`a write in ${this.#folder} has failed`);
+      batch.adopt(this.#state, Number.POSITIVE_INFINITY);
+    }
+  }
+
+  #fileWithRoom(): ValueFile {
+    const wanted = Math.max(SCRATCH.fileBytes, coldBytes(this.#state) / FILES_WANTED);
+    if (this.#appending === null || this.#appending.bytes >= Math.min(wanted, FILE_BYTES_MAX)) {
+      const fd = this.#openScratchFile();
+      this.#appending = this.#state.slab.cold.addFile();
+      this.#scratch.set(this.#appending.name, fd);
+    }
+    const { bavail = 0, bsize = 0 } = attempt(() => fs.statfsSync(this.#folder)) ?? {};
+    if (bavail * bsize < FREE_BYTES_MIN) throw new NoRoom(`${this.#folder} is nearly full`);
+    return this.#appending;
+  }
+
+  #openScratchFile(): number {
+    const { TMPDIR } = process.env;
+    // /tmp is often in memory.
+    const parents = TMPDIR ? [TMPDIR] : ['/var/tmp', tmpdir(), '.'];
+    const folder = attempt(() => makeTemporaryFolder('.apex-kv-', parents));
+    if (folder === null) throw new NoRoom(`${parents[0]} cannot be written`);
+    this.#folder = dirname(folder);
+    const fd = attempt(() => fs.openSync(join(folder, 'values'), 'w+', 0o600));
+    fs.rmSync(folder, { recursive: true });
+    if (fd === null) throw new NoRoom(`no file can be made in ${this.#folder}`);
+    return fd;
+  }
+}
+
+class NoRoom extends Error {}

@@ -24,6 +24,7 @@ import {
   type Definition,
   formatAt,
   INDEXES_PER_KEY_MAX,
+  isLangGraphStore,
   NAME_BYTES_MAX,
   SEARCH_INDEXES_MAX,
 } from './definition.ts';
@@ -174,6 +175,11 @@ export function* alter(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const id = keys.level >= SINCE.packedIndexes ? old.id : searchSpaceOf(keys).freeId;
   const altered = words === null ? DEFINITION_TOO_LONG : withAttributes(id, old, words);
   if (typeof altered === 'string') return out.error(altered);
+  if (id === old.id && isLangGraphStore(altered.attributes) !== isLangGraphStore(old.attributes)) {
+    return out.error(
+      "ERR FT.ALTER cannot make this an index of LangGraph's store. Create it again.",
+    );
+  }
   if (schemaAt === 3 && (yield* cannotSkip(keys, old))) return out.error(CANNOT_SKIP);
   const indexes = searchSpaceOf(keys).catalog.indexes.map((index) =>
     index === old ? altered : index,

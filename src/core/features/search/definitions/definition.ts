@@ -8,7 +8,7 @@ import { SINCE } from '../../../capabilities.ts';
 import { TYPE } from '../../../commands/collection.ts';
 import { JSON_DOCUMENT } from '../../json/public.ts';
 import type { Language } from '../text/languages.ts';
-import { isPairedWord } from '../text/words.ts';
+import { isPairedWord, type WordRules } from '../text/words.ts';
 import type { VectorOptions } from '../vectors/attribute.ts';
 
 export const SEARCH_INDEXES_MAX = 1024;
@@ -95,6 +95,23 @@ export interface Definition {
 
 export const attributeNamed = ({ attributes }: Definition, name: string): Attribute | null =>
   attributes.find((attribute) => attribute.name === name) ?? null;
+
+/**
+ * Recognizes the indexes of LangGraph's store. It gets and deletes whatever a search for a namespace finds,
+ * so a namespace must match no other one by a character, a stem, its case or as a stop word.
+ */
+export const isLangGraphStore = ([first, second]: readonly Attribute[]): boolean =>
+  first?.identifier === '$.prefix' &&
+  first.name === 'prefix' &&
+  first.type === 'TEXT' &&
+  second?.name === 'key' &&
+  second.type === 'TAG';
+
+/** How an index splits the TEXT attribute of this name. Null stands for several attributes. */
+export function wordRulesOf({ format, attributes }: Definition, name: string | null): WordRules {
+  if (format === FORMAT.PLAIN) return 'plain';
+  return name === 'prefix' && isLangGraphStore(attributes) ? 'names' : 'unicode';
+}
 
 export const isStopWord = ({ stopWords, format }: Definition, word: string): boolean =>
   stopWords.has(word) && (format === FORMAT.PLAIN || !isPairedWord(word));

@@ -20,6 +20,7 @@ import {
   type Definition,
   FORMAT,
   type Format,
+  isLangGraphStore,
   NAME_BYTES_MAX,
   PREFIXES_MAX,
 } from './definition.ts';
@@ -82,6 +83,8 @@ class SchemaReader {
       }
     }
     if (attributes.length === 0) refuse('Fields arguments are missing');
+    if (this.#format !== FORMAT.PLAIN && !options.hasOwnStopWords && isLangGraphStore(attributes))
+      options.stopWords = new Set();
     return { id, format: this.#format, name, ...options, attributes, words };
   }
 

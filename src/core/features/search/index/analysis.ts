@@ -8,7 +8,13 @@ import type { Meter } from '../../../budget/meter.ts';
 import { spanOf } from '../../../commands/collection.ts';
 import type { Stemmers } from '../../../commands/stemmers.ts';
 import { treeOf } from '../../json/public.ts';
-import { type Attribute, type Definition, FORMAT, isStopWord } from '../definitions/definition.ts';
+import {
+  type Attribute,
+  type Definition,
+  FORMAT,
+  isStopWord,
+  wordRulesOf,
+} from '../definitions/definition.ts';
 import type { Source, Vectors } from '../definitions/reader.ts';
 import { languageOf, type Value, valuesInField, valuesInJson } from '../definitions/values.ts';
 import { indexedStemOf, type Language, SNOWBALL_WORK } from '../text/languages.ts';
@@ -287,7 +293,10 @@ class Collector {
     const meter = this.#meter;
     if (text === '' && attribute.flags.has('INDEXEMPTY')) this.#addWord(attribute, '');
     meter.spend(WORK.STEP * text.length);
-    for (const words = new Words(text, this.#isPlain); words.next(); ) {
+    for (
+      const words = new Words(text, wordRulesOf(this.#definition, attribute.name));
+      words.next();
+    ) {
       if (words.to - words.from > DOCUMENT_MAX.WORD_BYTES) this.excess = LONG_TERM;
       if (this.excess !== null) return;
       const { word, pair } = words;

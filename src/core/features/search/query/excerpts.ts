@@ -10,7 +10,7 @@ import {
   type Attribute,
   attributeNamed,
   type Definition,
-  FORMAT,
+  wordRulesOf,
 } from '../definitions/definition.ts';
 import type { Postings } from '../definitions/reader.ts';
 import { Words } from '../text/words.ts';
@@ -174,7 +174,10 @@ export class Excerpts {
     const tokens: Token[] = [];
     const known = new Map<string, boolean>();
     let endsPair = false;
-    for (const words = new Words(text, index.definition.format === FORMAT.PLAIN); words.next(); ) {
+    for (
+      const words = new Words(text, wordRulesOf(index.definition, attribute.name));
+      words.next();
+    ) {
       const { word, pair, isPaired, from, to } = words;
       const startsPair = pair !== null && wanted.has(pair);
       if (!isPaired && matched.size > 0 && !known.has(word))

@@ -15,9 +15,9 @@
 import { refuse } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { groupsOfTerms, type Synonyms } from '../definitions/catalog.ts';
-import { type Definition, FORMAT } from '../definitions/definition.ts';
+import { type Definition, wordRulesOf } from '../definitions/definition.ts';
 import { foldCase } from '../text/folding.ts';
-import { isWordByte, unescaped } from '../text/words.ts';
+import { isWordByte, unescaped, type WordRules } from '../text/words.ts';
 import {
   attributesOf,
   bracketClause,
@@ -30,7 +30,7 @@ import { QUERY_DEPTH_MAX } from './limits.ts';
 import type { QueryOptions } from './options.ts';
 import { ANY_RUN } from './patterns.ts';
 import { boundedPattern, patternTerm, Scanner } from './scanner.ts';
-import { joined, phraseWords, splitTerm } from './splitting.ts';
+import { joined, nameClause, phraseWords, splitTerm } from './splitting.ts';
 import type { Clause, Nearest, Query, Term } from './syntax.ts';
 
 export type Dialect = 1 | 2;
@@ -41,29 +41,28 @@ const MEANINGLESS = ',.!?/&#+^`<>=';
 const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
 /** It may refuse. */
-export function parseQuery(text: string, options: QueryOptions, index: Splitting): Query {
+export function parseQuery(text: string, options: QueryOptions, index: Definition): Query {
   const scanner = new Scanner(text, options.parameters, options.level);
   scanner.hasSlop = options.slop !== null || /\$slop/i.test(text);
   return new Parser(scanner, options, index).query();
 }
 
-/** What decides how an index splits its text. */
-type Splitting = Pick<Definition, 'format' | 'stopWords'>;
-
 class Parser {
   readonly #scanner: Scanner;
   readonly #dialect: Dialect;
   readonly #synonyms: Synonyms | null;
-  readonly #isPlain: boolean;
-  readonly #stopWords: ReadonlySet<string>;
+  readonly #index: Definition;
+  /** The rules of the attributes to which the current term applies. */
+  #rules: WordRules;
   /** The text of the last term, with its backslashes. */
   #written = '';
   #depth = 0;
   #nearest: Nearest | null = null;
 
-  constructor(scanner: Scanner, options: QueryOptions, { format, stopWords }: Splitting) {
-    this.#isPlain = format === FORMAT.PLAIN;
-    this.#stopWords = stopWords;
+  constructor(scanner: Scanner, options: QueryOptions, index: Definition) {
+    const texts = index.attributes.filter(({ type }) => type === 'TEXT');
+    this.#rules = wordRulesOf(index, texts.length === 1 ? texts[0]!.name : null);
+    this.#index = index;
     this.#scanner = scanner;
     this.#dialect = options.dialect;
     this.#synonyms = options.isVerbatim ? null : options.synonyms;
@@ -90,7 +89,7 @@ class Parser {
   /** A `-` that ends a word, as in "pre- and post-", negates nothing. */
   #isHyphen(): boolean {
     const { text, at, isAfterWord } = this.#scanner;
-    return !this.#isPlain && isAfterWord && !'(@"$'.includes(text[at + 1] ?? ' ');
+    return this.#rules === 'unicode' && isAfterWord && !'(@"$'.includes(text[at + 1] ?? ' ');
   }
 
   #opensQuote(): boolean {
@@ -197,8 +196,11 @@ class Parser {
     scanner.expect(':');
     if (fields.length === 1 && scanner.take('{')) return tagsClause(scanner, field);
     if (fields.length === 1 && scanner.take('[')) return bracketClause(scanner, field);
+    const outer = this.#rules;
+    this.#rules = wordRulesOf(this.#index, fields.length === 1 ? field.name : null);
     const parts = [this.#unary(false)];
     while (this.#dialect === 1 && this.#takeAlternativeWord()) parts.push(this.#unary(false));
+    this.#rules = outer;
     return { kind: 'fields', fields, part: joined('or', parts) };
   }
 
@@ -216,7 +218,7 @@ class Parser {
     const text = scanner.quoted();
     this.#written = text;
     if (scanner.takeAdjacent('*')) return this.#clauseOf(patternTerm(text + ANY_RUN));
-    const words = phraseWords(scanner, text, this.#isPlain);
+    const words = phraseWords(scanner, text, this.#rules);
     return words.length === 0 && text !== '' ? joined('or', []) : { kind: 'phrase', words };
   }
 
@@ -235,27 +237,30 @@ class Parser {
       this.#written = scanner.parameterText();
       return this.#written;
     }
-    if (this.#isPlain) return scanner.word();
+    if (this.#rules === 'plain') return scanner.word();
+    if (this.#rules === 'names') return scanner.name();
     this.#written = scanner.joinedWords();
     return unescaped(this.#written);
   }
 
   /** `term` is the one that was read last. */
   #clauseOf(term: Term): Clause {
-    const own: Clause = this.#isPlain
-      ? { kind: 'word', term }
-      : splitTerm(this.#scanner, term, this.#written, this.#stopWords);
+    if (this.#rules === 'names') return nameClause(term);
+    const own: Clause =
+      this.#rules === 'plain'
+        ? { kind: 'word', term }
+        : splitTerm(this.#scanner, term, this.#written, this.#index.stopWords);
     if (this.#synonyms === null || term.kind !== 'exact') return own;
     return joined('or', [own, ...this.#synonymsOf(foldCase(term.text), this.#synonyms)]);
   }
 
   /** Each synonym matches as if it were quoted, so it may have several words. */
   #synonymsOf(text: string, synonyms: Synonyms): Clause[] {
-    const groups = this.#stopWords.has(text) ? [] : (groupsOfTerms(synonyms).get(text) ?? []);
+    const groups = this.#index.stopWords.has(text) ? [] : (groupsOfTerms(synonyms).get(text) ?? []);
     const terms = groups.flatMap((group) => synonyms.get(group)!);
     this.#scanner.countTerms(terms.length);
     return [...new Set(terms)].flatMap((term) => {
-      const words = term === text ? [] : phraseWords(this.#scanner, term, this.#isPlain);
+      const words = term === text ? [] : phraseWords(this.#scanner, term, this.#rules);
       return words.length === 0 ? [] : { kind: 'phrase', words };
     });
   }
@@ -273,7 +278,7 @@ class Parser {
     if (wildcard !== null) return wildcard;
     const { at } = scanner;
     const numberEnd = this.#numberEnd();
-    if (numberEnd >= 0 && this.#isPlain) {
+    if (numberEnd >= 0 && this.#rules === 'plain') {
       scanner.at = numberEnd;
       return { kind: 'exact', text: scanner.text.slice(at, numberEnd) };
     }

@@ -192,7 +192,8 @@ export class Planner {
         return withProximity(part, clause.slop, clause.isInOrder);
       }
       case 'word':
-        return yield* this.#word(clause.term, scope);
+      case 'name':
+        return yield* this.#word(clause.term, scope, clause.kind === 'name');
       case 'phrase':
         return yield* this.#phrase(clause.words, scope);
       case 'tags':
@@ -275,10 +276,10 @@ export class Planner {
     return sound === null ? [] : [this.#list(() => this.#index.sound(sound), scope.fields)];
   }
 
-  *#word(term: Term, scope: Scope): Job<Plan | null> {
+  *#word(term: Term, scope: Scope, isName: boolean): Job<Plan | null> {
     const index = this.#index;
-    const text = foldCase(term.text);
-    const isStemmed = !this.#options.isVerbatim && !this.#options.hasOnlySynonyms;
+    const text = isName ? term.text : foldCase(term.text);
+    const isStemmed = !isName && !this.#options.isVerbatim && !this.#options.hasOnlySynonyms;
     if (term.kind === 'exact') return this.#exactWord(text, scope, isStemmed);
     if (term.kind === 'pattern' && isShortAffix(text)) return NOTHING;
     const lists: WordList[] = [];

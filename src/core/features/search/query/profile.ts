@@ -34,7 +34,7 @@ const termText = ({ text }: Term): string =>
 function factsOf(clause: Clause | undefined): Facts {
   if (clause === undefined) return [];
   const facts: Facts = 'field' in clause ? [['Field', clause.field.name]] : [];
-  if (clause.kind === 'word') facts.push(['Term', termText(clause.term)]);
+  if ('term' in clause) facts.push(['Term', termText(clause.term)]);
   if (clause.kind === 'phrase') facts.push(['Term', shown(clause.words.join(' '))]);
   if (clause.kind === 'tags') facts.push(['Term', shown(clause.terms.map(termText).join('|'))]);
   return facts;

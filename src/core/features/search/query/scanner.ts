@@ -114,6 +114,13 @@ export class Scanner {
     return unescaped(this.text.slice(from, this.at));
   }
 
+  /** The word that starts here by the rules for names, without its escapes. */
+  name(): string {
+    let name = this.word();
+    while (this.takeAdjacent('|')) name += this.isAtWord ? `|${this.word()}` : '|';
+    return name;
+  }
+
   /** Whether a word ends directly before this place. */
   get isAfterWord(): boolean {
     const before = this.text.slice(Math.max(0, this.at - 3), this.at);

@@ -8,7 +8,7 @@
  *    of them are no stop words. Otherwise the name `a\.b` would find the name `b`.
  */
 import { refuse } from '../../../budget/refusal.ts';
-import { hasEscapedSeparator, Words } from '../text/words.ts';
+import { hasEscapedSeparator, type WordRules, Words } from '../text/words.ts';
 import { ANY_RUN } from './patterns.ts';
 import type { Scanner } from './scanner.ts';
 import type { Clause, Term } from './syntax.ts';
@@ -33,10 +33,10 @@ const IN_A_ROW = { weight: 1, slop: 0, isInOrder: true, isPhonetic: null } as co
 export const joined = (kind: 'and' | 'or', parts: Clause[]): Clause =>
   parts.length === 1 ? parts[0]! : { kind, parts };
 
-function piecesOf(scanner: Scanner, text: string, isPlain: boolean): Piece[] {
+function piecesOf(scanner: Scanner, text: string, rules: WordRules): Piece[] {
   const pieces: Piece[] = [];
   let [end, isCovered] = [0, false];
-  for (const words = new Words(text, isPlain); words.next(); end = words.to) {
+  for (const words = new Words(text, rules); words.next(); end = words.to) {
     scanner.countTerms(1);
     const { pair, isPaired, from, to } = words;
     const gap = isCovered ? '' : text.slice(end, from);
@@ -51,8 +51,8 @@ const needed = (row: readonly Piece[]): readonly Piece[] =>
   row.at(-1)?.isCovered === true ? row.slice(0, -1) : row;
 
 /** The words and pairs that a document with this quoted text has at consecutive positions. */
-export const phraseWords = (scanner: Scanner, text: string, isPlain: boolean): string[] =>
-  needed(piecesOf(scanner, text, isPlain)).map((piece) => piece.text);
+export const phraseWords = (scanner: Scanner, text: string, rules: WordRules): string[] =>
+  needed(piecesOf(scanner, text, rules)).map((piece) => piece.text);
 
 /** A star or a `%` means nothing beside a script without blanks, because any part of such text is found. */
 function termOf(whole: Term, { text, isPaired, gap, isAtEnd }: Piece, isFirst: boolean): Term {
@@ -78,6 +78,23 @@ function clauseOf(term: Term, pieces: readonly Piece[], isOneRow: boolean): Clau
   return joined('and', clauses);
 }
 
+/** A star at either end of a name stands for whole labels, so `user1*` finds `user1.notes`, but not `user10`. */
+export function nameClause(term: Term): Clause {
+  const [, start, text, end] = /^(\uffff?)([^\ufffe\uffff]+)(\uffff?)$/.exec(term.text) ?? [];
+  if (start === end) return { kind: 'name', term };
+  const longer = term.text
+    .replace(/^\uffff\.?/, `${ANY_RUN}.`)
+    .replace(/\.?\uffff$/, `.${ANY_RUN}`);
+  const terms: Term[] = [
+    { kind: 'exact', text: text! },
+    { kind: 'pattern', text: longer },
+  ];
+  return joined(
+    'or',
+    terms.map((it) => ({ kind: 'name', term: it })),
+  );
+}
+
 /** `written` is the term's text with its backslashes. It may refuse. */
 export function splitTerm(
   scanner: Scanner,
@@ -88,7 +105,7 @@ export function splitTerm(
   const whole: Clause = { kind: 'word', term };
   const text = written.replace(/^\uffff|\uffff$/g, '');
   if (ONE_WORD.test(text)) return whole;
-  const pieces = piecesOf(scanner, text.replace(/[\\\ufffe\uffff]/g, '-'), false);
+  const pieces = piecesOf(scanner, text.replace(/[\\\ufffe\uffff]/g, '-'), 'unicode');
   if (WILDCARD.test(text)) {
     if (!pieces.some((piece) => piece.isPaired)) return whole;
     refuse(

@@ -39,7 +39,8 @@ export type Clause =
   /** The words of `part` must be in one of these fields. */
   | { readonly kind: 'fields'; readonly fields: readonly FieldName[]; readonly part: Clause }
   | ({ readonly kind: 'attributes'; readonly part: Clause } & Attributes)
-  | { readonly kind: 'word'; readonly term: Term }
+  /** A name keeps its case, and has no stem. */
+  | { readonly kind: 'word' | 'name'; readonly term: Term }
   /** Folded words that must follow each other. Without any, it asks for an empty text. */
   | { readonly kind: 'phrase'; readonly words: readonly string[] }
   | { readonly kind: 'tags'; readonly field: FieldName; readonly terms: readonly Term[] }

@@ -13,7 +13,7 @@ const textOf = (bytes: string): string => decodeUtf8(latin1Bytes(bytes));
 
 function wordsOf(text: string, isPlain: boolean): string[] {
   const found: string[] = [];
-  for (const words = new Words(bytesOf(text), isPlain); words.next(); ) {
+  for (const words = new Words(bytesOf(text), isPlain ? 'plain' : 'unicode'); words.next(); ) {
     found.push(textOf(words.pair === null ? words.word : `${words.word}+${words.pair}`));
   }
   return found;
@@ -43,7 +43,7 @@ test.each([
 });
 
 test('a word has the offsets of its bytes, and bytes that are not UTF-8 are letters', () => {
-  const words = new Words(`${bytesOf('“Ab” ')}\xe2\x80 \xff`, false);
+  const words = new Words(`${bytesOf('“Ab” ')}\xe2\x80 \xff`, 'unicode');
   const found: [number, number][] = [];
   while (words.next()) found.push([words.from, words.to]);
   expect(found).toEqual([

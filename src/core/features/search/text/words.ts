@@ -12,12 +12,17 @@
  * 5. An index of level 7 has the *plain* rules: all bytes beyond ASCII are letters, a backslash keeps any
  *    byte, and only the case is folded.
  * 6. A text that is one word by the plain rules and has an escaped separator stays that word. It is a
- *    name, such as a namespace of LangGraph's store, and must not be found by a part of it.
+ *    name, and must not be found by a part of it.
+ * 7. The namespaces of LangGraph's store have the rules for *names*. Those are the plain ones, except that
+ *    the case stays and `|` is a letter, because the library does not escape it in an id like `auth0|42`.
  */
 import { ROLE, roleOf } from './characters.ts';
 import { characterBytes, foldCase } from './folding.ts';
 
+export type WordRules = 'unicode' | 'plain' | 'names';
+
 const BACKSLASH = 0x5c;
+const BAR = 0x7c;
 
 /** About the work, in the units of the turn's budget, of splitting, folding and stemming one byte. */
 export const TEXT_BYTE_WORK = 32;
@@ -79,13 +84,15 @@ export class Words {
   to = 0;
   readonly #text: string;
   readonly #isPlain: boolean;
+  readonly #isName: boolean;
   /** The bits of HAS for the current word. */
   #has = 0;
 
-  /** `isPlain`: the index has the format of level 7. */
-  constructor(text: string, isPlain: boolean) {
+  constructor(text: string, rules: WordRules) {
     this.#text = text;
-    this.#isPlain = isPlain || (hasEscapedSeparator(text) && wordEnd(text, 0) === text.length);
+    this.#isName = rules === 'names';
+    this.#isPlain =
+      rules !== 'unicode' || (hasEscapedSeparator(text) && wordEnd(text, 0) === text.length);
   }
 
   /** Moves to the next word. False: there is none. */
@@ -127,6 +134,7 @@ export class Words {
   /** The current word as an index stores it. */
   get word(): string {
     const bytes = this.#text.slice(this.from, this.to);
+    if (this.#isName) return unescaped(bytes);
     if (this.#has === 0 || this.#has === HAS.PAIRED) return bytes;
     if (this.#has === HAS.CAPITAL) return bytes.toLowerCase();
     const word = unescaped(bytes);
@@ -154,7 +162,8 @@ export class Words {
 
   #roleAt(at: number, bytes: number): number {
     if (bytes > 1) return roleOf(this.#text, at, bytes);
-    return isWordByte(this.#text.charCodeAt(at)) ? ROLE.LETTER : ROLE.SEPARATOR;
+    const byte = this.#text.charCodeAt(at);
+    return isWordByte(byte) || (this.#isName && byte === BAR) ? ROLE.LETTER : ROLE.SEPARATOR;
   }
 
   /** Whether a backslash keeps the character at `at` in the word. */

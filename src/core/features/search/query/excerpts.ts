@@ -140,7 +140,7 @@ export class Excerpts {
       result = yield* marked({ first: 0, end: tokens.length }, 0, text.length);
     } else {
       for (const it of yield* this.#fragments(tokens)) {
-        const from = it.first === 0 ? 0 : tokens[it.first]!.from;
+        const from = it.first === 0 ? text.search(/[^ \t\r\n]/) : tokens[it.first]!.from;
         result += (yield* marked(it, from, tokens[it.end - 1]!.to)) + this.#summary!.separator;
       }
     }

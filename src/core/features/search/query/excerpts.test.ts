@@ -21,6 +21,7 @@ test.each([
   ['red wool', 'red -(wool hat)', '[red] wool'],
   ['red wool', '@title:wool | red', '[red] wool'],
   ['„Größe“ XR-200', 'größe XR-200', '„[Größe]“ [XR]-[200]'],
+  ['cafe\u0301 ｶﾞｲﾄﾞﾌﾞｯｸ', 'café ガイド', '[cafe\u0301] [ｶﾞｲﾄﾞ]ﾌﾞｯｸ'],
   ['東京都と京の都', '東京都', '[東京都]と京の都'],
 ])('in %s, the query %s marks %s', (text, query, marked) => {
   expect(shown(text, query)).toBe(bytes(marked));
@@ -44,6 +45,7 @@ test('a summary has the fragments with the most different matches, in the order 
     'one [red] two|six [red] [hat] seven|',
   );
   expect(shown(text, '*', 'SUMMARIZE LEN 2')).toBe('one red... ');
+  expect(shown(' \n(one) red', 'red', 'SUMMARIZE')).toBe('(one) red... ');
   expect(shown('', '*', 'SUMMARIZE')).toBe('');
 });
 

@@ -49,6 +49,39 @@ test.each([
   for (const dialect of [1, 2]) expect(found(PEOPLE, query, `DIALECT ${dialect}`)).toBe(keys);
 });
 
+test.each([
+  'Café',
+  'Größe',
+  'Việt',
+  'İzmir',
+  'ελληνικά',
+  'Йошкар',
+  'ガイド',
+  'ぱぴぷ',
+  '서울역',
+  'ｶﾞｲﾄﾞ',
+  'ｺｰﾋｰ',
+  'ﬁnal',
+])('all normal forms of %s find each other', (word) => {
+  const forms = ['NFC', 'NFD', 'NFKC', 'NFKD'].map((form) => word.normalize(form));
+  const session = indexOf(Object.fromEntries(forms.map((form, n) => ['abcd'[n], `x ${form}`])));
+  for (const form of forms) {
+    for (const query of [form, `"x ${form}"`, `${form}*`, `%${form}%`]) {
+      expect(found(session, query), query).toBe('abcd');
+    }
+  }
+});
+
+test('an accent or a voicing mark still tells words apart', () => {
+  const session = indexOf({ a: 'cafe\u0301 ｶﾞｽ', b: 'cafe カス' });
+  expect(['cafe', 'ｶｽ', 'カ', 'ガ'].map((query) => found(session, query))).toEqual([
+    'b',
+    'b',
+    'b',
+    'a',
+  ]);
+});
+
 test('a parameter is split too, and is never syntax', () => {
   const values = ['XR-200', '北京的', 'cable,routers', 'the|cable', 'the'];
   const keys = values.map((value) => found(PEOPLE, '@t:$q', `PARAMS 2 q ${value}`));
@@ -72,6 +105,9 @@ const PARTS = [
   '’',
   '。',
   '\u00ad',
+  '\u0301',
+  'ｶ',
+  'ﾞ',
   '\ufe0f',
   '\u3000',
 ];

@@ -5,8 +5,7 @@
  * 1. A word consists of ASCII letters and digits, `_`, and the letters beyond ASCII (characters.ts).
  *    Bytes that are not UTF-8 count as letters.
  * 2. A backslash keeps a following separator or `_` in the word, and is itself dropped.
- * 3. Words have their case folded. They lose invisible characters, and full-width letters and digits
- *    become those of ASCII.
+ * 3. Words have their case folded. They lose invisible characters, and get their normal form (composing.ts).
  * 4. In scripts without blanks, each character is a word. An index also lists it together with the next
  *    one, as a *pair* at the same position. So a query finds any run of characters without a dictionary.
  * 5. An index of level 7 has the *plain* rules: all bytes beyond ASCII are letters, a backslash keeps any
@@ -17,6 +16,7 @@
  *    the case stays and `|` is a letter, because the library does not escape it in an id like `auth0|42`.
  */
 import { ROLE, roleOf } from './characters.ts';
+import { composedSyllable, composedWord, syllableBytes } from './composing.ts';
 import { characterBytes, foldCase } from './folding.ts';
 
 export type WordRules = 'unicode' | 'plain' | 'names';
@@ -58,24 +58,24 @@ export const unescaped = (text: string): string =>
   text.includes('\\') ? text.replace(/\\(.)/gs, '$1') : text;
 
 const ESCAPED_SEPARATOR = /\\[^\w\x80-\xff]/;
-const FULL_WIDTH = /^\xef(?:\xbc[\x90-\x99\xa1-\xba]|\xbd[\x81-\x9a])/;
 
 export const hasEscapedSeparator = (text: string): boolean =>
   text.includes('\\') && ESCAPED_SEPARATOR.test(text);
 
 /** Rule 3, apart from the case. */
 function simplified(word: string): string {
-  return word.replace(/[\xc2-\xf4][\x80-\xbf]+/g, (found) => {
+  const visible = word.replace(/[\xc2-\xf4][\x80-\xbf]+/g, (found) => {
     const bytes = characterBytes(found, 0);
-    if (bytes > 1 && roleOf(found, 0, bytes) === ROLE.INVISIBLE) return found.slice(bytes);
-    if (!FULL_WIDTH.test(found)) return found;
-    const ascii = found.charCodeAt(2) - (found[1] === '\xbc' ? 0x60 : 0x20);
-    return String.fromCharCode(ascii) + found.slice(3);
+    return bytes > 1 && roleOf(found, 0, bytes) === ROLE.INVISIBLE ? found.slice(bytes) : found;
   });
+  return composedWord(visible);
 }
 
+/** Whether a character with this first byte may be an accent, a ligature or a full-width letter. */
+const mayCompose = (byte: number): boolean => byte === 0xcc || byte === 0xcd || byte === 0xef;
+
 /** What a word may contain that makes it differ from its bytes. */
-const HAS = { CAPITAL: 1, ESCAPE_OR_NOT_ASCII: 2, INVISIBLE_OR_WIDE: 4, PAIRED: 8 } as const;
+const HAS = { CAPITAL: 1, ESCAPE_OR_NOT_ASCII: 2, NOT_NORMAL: 4, PAIRED: 8 } as const;
 
 /** A cursor over the words of a text, including stop words. It starts before the first. */
 export class Words {
@@ -112,13 +112,13 @@ export class Words {
       const bytes = isEscape ? 1 + this.#bytesAt(at + 1) : this.#bytesAt(at);
       const role = isEscape ? ROLE.LETTER : this.#roleAt(at, bytes);
       if (role === ROLE.LETTER || (role === ROLE.INVISIBLE && at > from)) {
-        const isOdd = role === ROLE.INVISIBLE || (byte === 0xef && !this.#isPlain);
-        has |= HAS.ESCAPE_OR_NOT_ASCII | (isOdd ? HAS.INVISIBLE_OR_WIDE : 0);
+        const isOdd = role === ROLE.INVISIBLE || (mayCompose(byte) && !this.#isPlain);
+        has |= HAS.ESCAPE_OR_NOT_ASCII | (isOdd ? HAS.NOT_NORMAL : 0);
         at += bytes;
         continue;
       }
       if (at > from) break;
-      at += bytes;
+      at += (role === ROLE.PAIRED && syllableBytes(text, at)) || bytes;
       if (role === ROLE.PAIRED) {
         has = HAS.PAIRED;
         break;
@@ -135,10 +135,11 @@ export class Words {
   get word(): string {
     const bytes = this.#text.slice(this.from, this.to);
     if (this.#isName) return unescaped(bytes);
-    if (this.#has === 0 || this.#has === HAS.PAIRED) return bytes;
+    if (this.#has === 0) return bytes;
+    if (this.#has === HAS.PAIRED) return composedSyllable(bytes);
     if (this.#has === HAS.CAPITAL) return bytes.toLowerCase();
     const word = unescaped(bytes);
-    return foldCase((this.#has & HAS.INVISIBLE_OR_WIDE) === 0 ? word : simplified(word));
+    return foldCase((this.#has & HAS.NOT_NORMAL) === 0 ? word : simplified(word));
   }
 
   /** Whether the current word is one character of a script without blanks. */
@@ -153,7 +154,8 @@ export class Words {
     while (this.#roleAt(at, this.#bytesAt(at)) === ROLE.INVISIBLE) at += this.#bytesAt(at);
     const bytes = this.#bytesAt(at);
     if (this.#roleAt(at, bytes) !== ROLE.PAIRED) return null;
-    return this.word + this.#text.slice(at, at + bytes);
+    const end = at + (syllableBytes(this.#text, at) || bytes);
+    return this.word + composedSyllable(this.#text.slice(at, end));
   }
 
   #bytesAt(at: number): number {

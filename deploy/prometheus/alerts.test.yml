@@ -293,9 +293,37 @@ tests:
           - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
             exp_annotations:
               summary: >-
-                kv1:9001 uses more than 85 % of its memory.
+                kv1:9001 uses more than 85 % of its memory, or 80 % of the room for its keys.
               remedy: >-
                 Give every node more memory, or delete keys. Writes that add data will soon fail.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_limit_used_ratio{job="apex-kv",instance="kv1:9001",limit="memory"}', values: 0.9x30 }
+      - { series: 'apex_limit_used_ratio{job="apex-kv",instance="kv2:9001",limit="memory"}', values: 0.7x30 }
+      - { series: 'apex_limit_used_ratio{job="apex-kv",instance="kv2:9001",limit="quota"}', values: 0.9x30 }
+      - { series: 'apex_value_damage_total{job="apex-kv",instance="kv1:9001"}', values: 0 1x70 }
+    alert_rule_test:
+      - alertname: ApexMemoryNearlyFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 uses more than 85 % of its memory, or 80 % of the room for its keys.
+              remedy: >-
+                Give every node more memory, or delete keys. Writes that add data will soon fail.
+      - { alertname: ApexValueFileDamaged, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexValueFileDamaged
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 has found a damaged value on its disk.
+              remedy: >-
+                Test or replace its disk. It repairs itself from its peers, but a single node needs a backup.
+      - { alertname: ApexValueFileDamaged, eval_time: 70m, exp_alerts: [] }
 
   - interval: 1m
     input_series:

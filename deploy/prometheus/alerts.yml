@@ -233,14 +233,26 @@ groups:
             Free or add space on its data disk. Never delete files in the data directory.
 
       - alert: ApexMemoryNearlyFull
-        expr: process_resident_memory_bytes / apex_memory_limit_bytes > 0.85
+        expr: |
+          process_resident_memory_bytes / apex_memory_limit_bytes > 0.85
+            or max without (limit) (apex_limit_used_ratio{limit="memory"}) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: >-
-            {{ $labels.instance }} uses more than 85 % of its memory.
+            {{ $labels.instance }} uses more than 85 % of its memory, or 80 % of the room for its keys.
           remedy: >-
             Give every node more memory, or delete keys. Writes that add data will soon fail.
+
+      # The alert outlasts the repair, because the disk is still suspect.
+      - alert: ApexValueFileDamaged
+        expr: apex_value_files_damaged > 0 or increase(apex_value_damage_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has found a damaged value on its disk.
+          remedy: >-
+            Test or replace its disk. It repairs itself from its peers, but a single node needs a backup.
 
       - alert: ApexDiskSlow
         expr: histogram_quantile(0.99, rate(apex_wal_fsync_duration_seconds_bucket[5m])) > 0.1

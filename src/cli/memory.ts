@@ -4,6 +4,8 @@ import type { Command } from 'commander';
 import { encodeUtf8 } from '../base/text.ts';
 import { typeName } from '../core/apply/data-types.ts';
 import { decodeKey, encodeKey } from '../operator/http/key-text.ts';
+import { CAPACITY_COLUMNS } from '../operator/status/capacity-texts.ts';
+import type { ClusterView } from '../operator/status/types.ts';
 import { type Branch, typesOf } from '../operator/usage/sums.ts';
 import { percentText, queryOf, rowsOf, type Survey, surveys } from '../operator/usage/survey.ts';
 import { MEMORY_PATH, type UsagePage } from '../operator/usage/types.ts';
@@ -19,6 +21,7 @@ const READ_FOR_MS = 10_000;
 interface Flags {
   readonly db?: number;
   readonly largest?: true;
+  readonly nodes?: true;
   readonly timeout: number;
 }
 
@@ -28,12 +31,17 @@ export function register(program: Command): void {
     .argument('[prefix]', 'count only the keys with this prefix', '')
     .option('--db <number>', 'count only this database, 0 to 15', databaseNumber)
     .option('--largest', 'list only the largest keys')
+    .option('--nodes', 'list only what each node has in memory and on disk, and its first limit')
     .addOption(timeoutOption(READ_FOR_MS, 'read keys for this long, and estimate the rest'));
   withClusterFlags(command).action(async (prefix: string, flags: Flags) => {
     const { api, form } = await openCluster(command);
+    const nodesText = async () => textIn(form, nodesOf(await api.get('/api/v1/cluster')));
+    if (flags.nodes) return void process.stdout.write(await nodesText());
     // The table shows `app:` as `app:*`, so both mean the same.
     const survey = await readSurvey(api, encodeKey(encodeUtf8(prefix.replace(/\*$/, ''))), flags);
     process.stdout.write(memoryText(survey, form, flags.largest === true));
+    const isOverview = form === 'table' && prefix === '' && !flags.largest;
+    if (isOverview) process.stdout.write(`\n${await nodesText()}`);
     if (survey.covered === 1) return;
     const sample = percentText(survey.covered, 1);
     note(`note: these are estimates from ${sample} of the keys; a longer --timeout reads more`);
@@ -75,6 +83,18 @@ function memoryText(survey: Survey, form: OutputForm, isLargest: boolean): strin
   return parts.join('\n');
 }
 
+/** A node that is down or runs an older version has no figures. */
+const nodesOf = ({ nodes }: ClusterView): Listing => ({
+  columns: ['Node', ...Object.keys(CAPACITY_COLUMNS)].map((title) => column(title.toUpperCase())),
+  rows: nodes.map(({ node, figures }) => [
+    `${node}`,
+    ...Object.values(CAPACITY_COLUMNS).map((textOf) =>
+      figures?.capacity ? textOf(figures.capacity, sizeText) : '-',
+    ),
+  ]),
+  items: nodes.map(({ node, figures }) => ({ node, ...figures?.capacity })),
+});
+
 const indexesOf = ({ indexes: { largest } }: Survey): Listing => ({
   columns: [column('SEARCH INDEX'), column('MEMORY', true)],
   rows: largest.map(({ name, bytes }) => [shown(name), sizeText(bytes)]),
@@ -98,7 +118,7 @@ function prefixesOf(survey: Survey, form: OutputForm): Listing {
   ];
   const raw = ([{ db, prefix, bytes, keys, lastingBytes }]: [Branch, number]): string[] =>
     [db, shown(prefix), bytes, keys, lastingBytes].map(String);
-  const figures = ['MEMORY', 'SHARE', 'KEYS', 'NO EXPIRY'].map((title) => column(title, true));
+  const figures = ['SIZE', 'SHARE', 'KEYS', 'NO EXPIRY'].map((title) => column(title, true));
   return {
     columns: [column('DB', true), column('PREFIX'), ...figures, column('TYPES')],
     rows: branches.map(form === 'raw' ? raw : forPeople),
@@ -115,6 +135,6 @@ function largestOf({ largest }: Survey, form: OutputForm): Listing {
     typeName(type),
     isLasting ? 'no' : 'yes',
   ]);
-  const columns = [column('DB', true), column('LARGEST KEYS'), column('MEMORY', true)];
+  const columns = [column('DB', true), column('LARGEST KEYS'), column('SIZE', true)];
   return { columns: [...columns, column('TYPE'), column('EXPIRES')], rows, items: largest };
 }

@@ -32,7 +32,10 @@ export type StatusFacts = HealthFacts & MemoryFacts & NodeFacts<'timings'>;
 
 export type EtcdFacts = NodeFacts<'config' | 'connections' | 'etcd' | 'groups' | 'timings'>;
 
-export type MetricFacts = StatusFacts & EtcdFacts & LogSpaceView & NodeFacts<'direct' | 'effects'>;
+export type MetricFacts = StatusFacts &
+  EtcdFacts &
+  LogSpaceView &
+  NodeFacts<'direct' | 'effects' | 'values'>;
 
 export type CallerFacts = NodeFacts<'config' | 'connections' | 'userWatch'>;
 

@@ -82,6 +82,7 @@ export function memoryTests(site: Site): void {
       await page.goto(site.url(2, 'memory'));
       const table = page.getByLabel("Table of the nodes' memory");
       await until(async () => (await table.locator('.mix').count()) === cluster.ids.length);
+      await see(page, /(quota|memory|disk), \d+ % of /);
       const cells = await table.getByRole('row').last().getByRole('cell').allTextContents();
       const [resident, , ...parts] = cells.map((it) => Number(/^(.+) MiB$/.exec(it)?.[1] ?? 0));
       assert(parts[0]! > 4, `the shop's data is missing in ${cells}`);

@@ -17,7 +17,7 @@ import { clusterIn, mixedClustersText } from '../status/clusters.ts';
 import { Diagnosis, raiseLevelText } from './findings.ts';
 import { judgeGroups } from './groups.ts';
 import { judgeClock, judgeMachine, judgeTls } from './rules.ts';
-import { judgeStore } from './store.ts';
+import { judgeCapacity, judgeStore } from './store.ts';
 
 const HEALTH_WITHIN_MS = 2000;
 
@@ -75,6 +75,7 @@ export function judgeCluster({ self, members: all, groups = null }: ClusterExami
   judgeVersions(to, members, examined);
   judgeGroups(to, groups);
   judgeStore(to, examined);
+  for (const examination of examined) judgeCapacity(to, examination);
   judgeStandby(to, examined);
   return to;
 }

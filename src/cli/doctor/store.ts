@@ -8,8 +8,25 @@ import {
   fillText,
   type GroupFill,
 } from '../../operator/health/fill-texts.ts';
+import { limitText } from '../../operator/status/capacity-texts.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { Diagnosis } from './findings.ts';
+import { sizeText } from './rules.ts';
+
+export function judgeCapacity(to: Diagnosis, { node, capacity }: Examination): void {
+  if (!capacity?.limits[0]) return;
+  const { memoryBytes, coldBytes, coldReads, blockingReads, damagedFiles, limits } = capacity;
+  if (damagedFiles > 0)
+    to.find('VALUE_FILE_DAMAGED', node, `${damagedFiles} of its value files have a damaged value`);
+  const { usedBytes, limitBytes } = limits.find(({ name }) => name === 'memory')!;
+  if (usedBytes > FILL_WARNING * limitBytes) {
+    const share = `${fillText(usedBytes / limitBytes)} of ${sizeText(limitBytes)}`;
+    to.find('MEMORY_NEARLY_FULL', node, `data that must stay in memory takes ${share}`);
+  }
+  const places = `${sizeText(memoryBytes)} in memory and ${sizeText(coldBytes)} on disk`;
+  const reads = coldReads > 0 ? `, ${coldReads} cold reads (${blockingReads} blocking)` : '';
+  to.note('memory', node, `${places}${reads}; first limit: ${limitText(limits[0]!, sizeText)}`);
+}
 
 export function judgeStore(to: Diagnosis, examined: readonly Examination[]): void {
   const replicas = examined.flatMap(({ fills = [] }) => fills).sort((a, b) => b.ratio - a.ratio);

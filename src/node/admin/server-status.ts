@@ -13,6 +13,7 @@ import { figuresOf, peakBytesOf } from '../metrics/data-figures.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { memberLevels } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
+import { capacityOf } from '../storage/capacity.ts';
 import type { AdminView } from './view.ts';
 
 /** The smallest quorum of any group, without its leader. */
@@ -96,6 +97,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     ),
     droppedElements: groups.reduce((all, { store }) => all + heldPopsOf(store).droppedElements, 0),
     sizes: () => sizesAt(node),
+    capacity: () => capacityOf(node),
     dataGroups: dataGroupCount(routes.length),
     quotaBytes: (first?.store.settings?.quotaBytes ?? 0) * dataGroupCount(routes.length),
   };

@@ -119,6 +119,7 @@ function* sweep(node: ValuesView, replica: Replica, file: ValueFile, isMoving: b
     (yield* findsDamage(node, replica, file, isMoving));
   replica.isSweeping = false;
   replica.sparseSince.delete(file);
+  if (isDamaged && !replica.damaged.has(file)) node.values.damageFindings++;
   if (isDamaged) replica.damaged.add(file);
   else replica.damaged.delete(file);
 }

@@ -100,6 +100,8 @@ export class ValueWork {
   isActive = false;
   /** Values are leaving, so the next turn must come at once. */
   isUrgent = false;
+  /** How often the scrub has found a further damaged file. Unlike a replica's set, it outlasts the repair. */
+  damageFindings = 0;
   /** The stores are far above their budget while values leave. Entries and loads wait meanwhile. */
   isBehind = false;
   /** Completed reads of snapshots that are being loaded, which wait for that. */

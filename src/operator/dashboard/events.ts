@@ -57,7 +57,12 @@ export function eventOf(view: ClusterView): string {
     const event = `event: cluster\ndata: ${JSON.stringify({ ...view, nodes })}\n\n`;
     const node = nodes[at];
     if (node === undefined || Buffer.byteLength(event) <= UPDATE_BYTES_MAX) return event;
-    const figures = node.figures && { ...node.figures, latency: null, memory: null };
+    const figures = node.figures && {
+      ...node.figures,
+      latency: null,
+      memory: null,
+      capacity: null,
+    };
     nodes[at] = { ...node, figures };
   }
 }

@@ -97,7 +97,7 @@ async function examine(
 
 function ownFacts(sources: DoctorSources, members: Members) {
   const { node, tls } = sources;
-  const { version, cluster, bytes, problems } = statusOf(sources);
+  const { version, cluster, bytes, problems, capacity = null } = statusOf(sources);
   const settings = settingsOf(node);
   const address = node.config.advertised ?? node.roster.addresses.get(node.config.id);
   const isNamed = address !== undefined && members.peers.length > 0;
@@ -114,6 +114,7 @@ function ownFacts(sources: DoctorSources, members: Members) {
       settings?.named.outageReply === 'clusterdown' && settings.named.clusterMode === 'off',
     groups: Math.max(1, fillingGroups(node)),
     storedBytes: bytes,
+    capacity,
     fills: fillsOf(node),
     emptyScope: emptyScopeText(node),
     waitingRebuilds: node.groups.flatMap(({ store }) => waitingRebuild(store) ?? []),

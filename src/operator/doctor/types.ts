@@ -1,5 +1,6 @@
 /** The JSON of /api/v1/doctor: facts, which `kv doctor` judges. Types only. */
 
+import type { Capacity } from '../../core/capacity.ts';
 import type { TlsMode } from '../../runtime/tls/node-tls.ts';
 import type { GroupsView } from '../groups/types.ts';
 import type { GroupFill } from '../health/fill-texts.ts';
@@ -71,6 +72,8 @@ export interface Examination {
   readonly emptyScope?: string | null;
   /** The search indexes whose rebuild waits for room. Older versions omit it. */
   readonly waitingRebuilds?: readonly string[];
+  /** Older versions omit it. */
+  readonly capacity?: Capacity | null;
   readonly machine: MachineFacts;
   readonly tls: TlsFacts | null;
   readonly reach: readonly Reach[];

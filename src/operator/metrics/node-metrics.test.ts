@@ -1,5 +1,7 @@
 /** A scrape reflects what the node counts in its tables. */
 import { expect, test } from 'vitest';
+import { RespConnection } from '../../client/resp-connection.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
 import { type Member, putAndGet, until } from '../../runtime/testing/cluster.ts';
 import { exposition } from '../../runtime/testing/exposition.ts';
 import { stageOfTest } from '../../runtime/testing/stage.ts';
@@ -39,6 +41,29 @@ test('requests, stages and batches have their durations and sizes', async () => 
   expect(moved('apex_wal_batch_entries_count')).toBeGreaterThan(0);
   const all = 'apex_request_duration_seconds_bucket{op="put",consistency="linearizable",le="+Inf"}';
   expect(moved(all)).toBe(20);
+});
+
+test('values that move to disk count there, and no longer towards the limit of memory', async () => {
+  await stage.boot(1, { knobs: { storeMemoryBytesMax: 2 ** 20, fullMemoryBytes: 2 ** 24 } });
+  await stage.settle();
+  const member = stage.members[0]!;
+  const redis = new RespConnection(
+    { host: '127.0.0.1', port: member.listeners.ports.port },
+    { timeoutMs: 30_000 },
+  );
+  const keys = Array.from({ length: 1000 }, (_, at) => `key:${at}`);
+  await redis.pipeline(keys.map((key) => ['SET', key, 'v'.repeat(4096)]));
+  await until(async () => (await scrape(member))('apex_cold_values') > 700);
+  await redis.pipeline(keys.map((key) => ['GET', key]));
+  const [info] = await redis.pipeline([['INFO', 'memory']]).finally(() => redis.close());
+  expect(textOf(info!)).toMatch(/apex_cold_reads:[1-9]\d\d.*apex_first_limit:\w+\r\n/s);
+  const value = await scrape(member);
+  expect(value('apex_cold_bytes')).toBeGreaterThanOrEqual(4096 * value('apex_cold_values'));
+  expect(value('apex_value_file_bytes')).toBeGreaterThanOrEqual(value('apex_cold_bytes'));
+  expect(value('apex_cold_reads_total')).toBeGreaterThan(500);
+  const memoryShare = () =>
+    scrape(member).then((it) => it('apex_limit_used_ratio{limit="memory"}'));
+  await until(async () => (await memoryShare()) * 2 ** 24 < 2 ** 19);
 });
 
 const KEY = { key: btoa('a') };

@@ -5,6 +5,7 @@ import { publishedMessages } from '../../core/engine/state.ts';
 import type { MemberState } from '../../core/swim/state.ts';
 import { FLUSH_ENTRIES_EDGES } from '../../core/wal/state.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
+import { capacityOf, shareOf } from '../../node/storage/capacity.ts';
 import type { MetricFacts } from '../facts.ts';
 import { each, fieldsOf, type Series } from './series.ts';
 
@@ -39,8 +40,42 @@ export function registerNodeMetrics(series: Series, node: MetricFacts): void {
       );
     },
   );
+  registerCapacity(series, node);
   registerPubSub(series, node);
   registerWatches(series, node);
+}
+
+// biome-ignore format: a table
+const CAPACITY_SERIES = [
+  ['apex_store_memory_bytes', 'memoryBytes', "The memory of the keys, and of the values that are not on disk."],
+  ['apex_store_memory_budget_bytes', 'budgetBytes', 'Old values move to disk while apex_store_memory_bytes is above this size.'],
+  ['apex_cold_values', 'coldValues', 'The number of values that are only on disk.'],
+  ['apex_cold_bytes', 'coldBytes', 'The size of the values that are only on disk.'],
+  ['apex_cold_reads_total', 'coldReads', 'Uses of a value that was only on disk.'],
+  ['apex_cold_blocking_reads_total', 'blockingReads', 'Cold reads that were not prefetched, so that the whole node waited for the disk.'],
+  ['apex_value_file_bytes', 'fileBytes', 'The size of the value files, including their garbage.'],
+  ['apex_value_files_damaged', 'damagedFiles', 'The number of value files with a damaged value that the node has not replaced yet.'],
+  ['apex_cache_limit_bytes', 'cacheLimitBytes', "This node's part of cache-size, or what its memory allows a cache. It is 0 if neither applies."],
+] as const;
+
+function registerCapacity({ counter, gauge }: Series, node: MetricFacts): void {
+  for (const [name, field, help] of CAPACITY_SERIES) {
+    (name.endsWith('_total') ? counter : gauge)(name, help, () => capacityOf(node)[field]);
+  }
+  counter(
+    'apex_value_damage_total',
+    'Value files in which the periodic check has found a damaged value.',
+    () => node.values.damageFindings,
+  );
+  gauge(
+    'apex_limit_used_ratio',
+    'The used share of each limit at which growth is refused: quota, maxmemory, memory or disk. A limit that does not apply has 0.',
+    () => {
+      const shares = capacityOf(node).limits.map((limit) => [limit.name, shareOf(limit)]);
+      const none = { quota: 0, maxmemory: 0, memory: 0, disk: 0 };
+      return fieldsOf('limit', { ...none, ...Object.fromEntries(shares) });
+    },
+  );
 }
 
 function registerDurations({ histogram }: Series, node: MetricFacts): void {

@@ -9,6 +9,7 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
+import { capacityOf } from '../../node/storage/capacity.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
 import type { StatusFacts } from '../facts.ts';
 import { idsOf, positionOf } from '../groups/view.ts';
@@ -54,6 +55,7 @@ export function statusOf(sources: StatusSources): NodeStatus {
     misses: counts.misses,
     memoryBytes,
     memory: memoryByPurpose(node, memoryBytes),
+    capacity: capacityOf(node),
     diskFreeBytes: sources.freeBytes(),
     peersDown: [...new Set([...around.linksDown, ...dead.map(({ id }) => id)])],
     settings: settingsStatus(node),

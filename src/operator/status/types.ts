@@ -1,4 +1,5 @@
 /** The JSON of /api/v1/status and /api/v1/cluster, shared with the dashboard. docs/reference/api.md lists the routes. */
+import type { Capacity } from '../../core/capacity.ts';
 import type { Role } from '../../core/raft/state.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Stage } from '../../node/metrics/stages.ts';
@@ -107,6 +108,8 @@ export interface NodeFigures {
   readonly memoryBytes: number;
   /** An older node does not send it. It is null in an event that would otherwise be too large. */
   readonly memory?: MemoryByPurpose | null;
+  /** It is missing or null in the same cases as `memory`. */
+  readonly capacity?: Capacity | null;
   readonly diskFreeBytes: number;
   /** Peers that this node cannot reach, or that gossip has declared dead. */
   readonly peersDown: readonly number[];

@@ -1,6 +1,15 @@
 /** Causes the trouble of every shipped alert on real nodes, and fails if one is left out. */
 import assert from 'node:assert/strict';
-import { cpSync, renameSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import {
+  closeSync,
+  cpSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressText } from '../../../src/client/address.ts';
@@ -93,6 +102,27 @@ const machine: Part = async (cluster, monitor) => {
     await scrape();
     await send(cluster, 1, 1, () => 'SET key value');
   });
+};
+
+const values: Part = async (cluster, monitor) => {
+  await monitor.expect(['ApexValueFileDamaged'], async () => {
+    await send(cluster, 1, 300, (n) => `SET page:${n} ${PAGE}`);
+    await eventually(async () => {
+      assert.match(`${await cluster.get(1, '/metrics')}`, /^apex_cold_values [23]\d\d$/m);
+    });
+    const names = readdirSync(cluster.directory(1), { recursive: true, encoding: 'utf8' });
+    const name = names.find((it) => it.endsWith('.values'))!;
+    const file = openSync(join(cluster.directory(1), name), 'r+');
+    writeSync(file, 'damage', PAGE.length / 2);
+    closeSync(file);
+    // A new start begins a pass of the scrub, and the snapshot makes it keep the file.
+    await send(cluster, 1, 1, () => 'SAVE');
+    await restart(cluster, 1);
+  });
+  const kv = (...words: string[]) =>
+    spawnSync(LAUNCHER, [...words, '--http', cluster.httpAddress(1)], { encoding: 'utf8' }).stdout;
+  assert.match(kv('memory', '-o', 'table'), /MiB, 1 damaged .* (quota|memory|disk), \d+ % of /);
+  assert.match(kv('doctor'), /VALUE_FILE_DAMAGED/);
 };
 
 const certificates: Part = async ({ authority, folder }, monitor) => {
@@ -248,6 +278,10 @@ function alertTest(name: string, part: Part, options: ClusterOptions): void {
 // An alert must be silent before its trouble, so no other test may slow the machine meanwhile.
 alertTest('store: a full quota, failed logins and refused clients fire', store, { size: 1 });
 alertTest('machine: pauses, restarts, little memory and a poor disk fire', machine, { size: 1 });
+alertTest('values: a damaged value file fires', values, {
+  size: 1,
+  flags: ['--store-memory', '1MiB'],
+});
 alertTest('certificates: an expiring and a broken one fire', certificates, {
   size: 1,
   tls: 'require',

@@ -14,6 +14,7 @@ import { Card, Empty, Failure, Legend, Select, Tile } from '../parts/basics.tsx'
 import { linkTo, linkWith } from '../route.ts';
 import { useShared } from '../shared-value.ts';
 import { Cache, storedBytes } from './cache.tsx';
+import { NodeCapacity } from './capacity.tsx';
 import { NodeMemory } from './nodes.tsx';
 import { Redelivery } from './redelivery.tsx';
 import { LargestKeys, Prefixes, SearchIndexes } from './tables.tsx';
@@ -55,6 +56,7 @@ export function MemoryPage({ view, query }: PageProps) {
       {error !== null && <Failure error={error} />}
       {survey === null && error === null && <Empty title="Reading the keys…" />}
       {survey !== null && <Findings survey={survey} stored={storedBytes(view)} />}
+      <NodeCapacity view={view} />
       <Cache view={view} />
       <Redelivery view={view} />
       <NodeMemory view={view} />

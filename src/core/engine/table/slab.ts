@@ -71,6 +71,8 @@ export class Slab {
   readonly #levels = new Int32Array(CLASSES * LEVELS);
   /** Free slots of a class, over all of its pages. */
   readonly #freeSlots = new Int32Array(CLASSES);
+  /** The number of records in each size class. */
+  readonly #liveSlots = new Int32Array(CLASSES);
   // #pageOffset holds each block's distance from the start of its page or run. The other arrays
   // are indexed by a page's first block: size class (0: a dedicated run), slots in use, slots ever
   // used, first free slot, list links. For a run, #slotsEverUsed is one more than its record's unit.
@@ -139,6 +141,15 @@ export class Slab {
   /** Bytes that records and free slots hold, whole blocks counted. */
   get heldBytes(): number {
     return (this.usedUnits + this.freeUnits) * UNIT_BYTES;
+  }
+
+  /** The memory of the records that take at least `bytesMin`. Only reports depend on it. */
+  bytesOfRecordsFrom(bytesMin: number): number {
+    let units = this.usedUnits;
+    for (const [sizeClass, slotUnits] of this.#slotUnits.entries()) {
+      if (slotUnits * UNIT_BYTES < bytesMin) units -= slotUnits * this.#liveSlots[sizeClass]!;
+    }
+    return units * UNIT_BYTES;
   }
 
   /** Bytes of block metadata. */
@@ -285,6 +296,7 @@ export class Slab {
   }
 
   #allocateSlot(page: number, sizeClass: number): number {
+    this.#liveSlots[sizeClass]!++;
     const units = this.#slotUnits[sizeClass]!;
     let address = this.#freeHead[page]!;
     if (address !== 0) {
@@ -303,6 +315,7 @@ export class Slab {
   }
 
   #freeSlot(address: number, page: number, sizeClass: number): void {
+    this.#liveSlots[sizeClass]!--;
     const units = this.#slotUnits[sizeClass]!;
     const bytes = this.blocks.bytesAt(address);
     const offset = this.blocks.offsetAt(address);

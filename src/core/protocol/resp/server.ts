@@ -1,6 +1,7 @@
 /** What the commands that a node answers can ask it. */
 
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
+import type { Capacity } from '../../capacity.ts';
 import type { ProcessFacts } from '../../process-facts.ts';
 import type { CrossingCounter } from './crossings.ts';
 import { type Directory, NO_DIRECTORY } from './directory.ts';
@@ -153,6 +154,8 @@ export interface ServerStatus {
   readonly droppedElements: number;
   /** It adds up all groups and databases, which most callers do not need. */
   readonly sizes: () => DataSizes;
+  /** Null: no node stands behind this server. */
+  readonly capacity: () => Capacity | null;
   /** The number of groups that share the keys, the quota and `maxmemory`. */
   readonly dataGroups: number;
   readonly quotaBytes: number;
@@ -214,6 +217,7 @@ export const NO_SERVER: Server = {
     returnedElements: 0,
     droppedElements: 0,
     sizes: () => ({ databases: [], storeBytes: 0, peakBytes: 0, groupBytes: [] }),
+    capacity: () => null,
     dataGroups: 1,
     quotaBytes: 0,
   }),

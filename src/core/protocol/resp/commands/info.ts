@@ -1,6 +1,7 @@
 /** INFO. Figures that we do not have are left out. */
 
 import { FEATURE_LEVEL_MAX } from '../../../capabilities.ts';
+import type { Capacity } from '../../../capacity.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
@@ -40,6 +41,28 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
       apex_syncs_in_turn: facts.syncs.turn,
     },
     CPU: { used_cpu_sys: seconds(facts.systemMicros), used_cpu_user: seconds(facts.userMicros) },
+  };
+}
+
+function capacityFields(capacity: Capacity | null): Fields {
+  if (capacity === null) return {};
+  const limits = capacity.limits.map(({ name, usedBytes, limitBytes }) => [
+    `apex_limit_${name}`,
+    `used=${usedBytes},limit=${limitBytes}`,
+  ]);
+  return {
+    apex_store_memory: capacity.memoryBytes,
+    apex_store_memory_budget: capacity.budgetBytes,
+    apex_cold_values: capacity.coldValues,
+    apex_cold_bytes: capacity.coldBytes,
+    apex_cold_reads: capacity.coldReads,
+    apex_cold_blocking_reads: capacity.blockingReads,
+    apex_value_file_bytes: capacity.fileBytes,
+    apex_value_files_damaged: capacity.damagedFiles,
+    apex_cache_bytes: capacity.cacheBytes,
+    apex_cache_limit: capacity.cacheLimitBytes,
+    apex_first_limit: capacity.limits[0]?.name ?? 'unknown',
+    ...Object.fromEntries(limits),
   };
 }
 
@@ -109,6 +132,7 @@ function sectionsOf(
       apex_data_groups: status.dataGroups,
       apex_largest_group: Math.max(0, ...groupBytes),
       ...(status.dataGroups > 1 && { apex_group_bytes: groupBytes.join() }),
+      ...capacityFields(status.capacity()),
     }),
     Persistence: () => ({
       loading: Number(status.isLoading),

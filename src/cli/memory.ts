@@ -21,7 +21,7 @@ const READ_FOR_MS = 10_000;
 interface Flags {
   readonly db?: number;
   readonly largest?: true;
-  readonly nodes?: true;
+  readonly limits?: true;
   readonly timeout: number;
 }
 
@@ -31,12 +31,12 @@ export function register(program: Command): void {
     .argument('[prefix]', 'count only the keys with this prefix', '')
     .option('--db <number>', 'count only this database, 0 to 15', databaseNumber)
     .option('--largest', 'list only the largest keys')
-    .option('--nodes', 'list only what each node has in memory and on disk, and its first limit')
+    .option('--limits', 'list only what each node has in memory and on disk, and its first limit')
     .addOption(timeoutOption(READ_FOR_MS, 'read keys for this long, and estimate the rest'));
   withClusterFlags(command).action(async (prefix: string, flags: Flags) => {
     const { api, form } = await openCluster(command);
     const nodesText = async () => textIn(form, nodesOf(await api.get('/api/v1/cluster')));
-    if (flags.nodes) return void process.stdout.write(await nodesText());
+    if (flags.limits) return void process.stdout.write(await nodesText());
     // The table shows `app:` as `app:*`, so both mean the same.
     const survey = await readSurvey(api, encodeKey(encodeUtf8(prefix.replace(/\*$/, ''))), flags);
     process.stdout.write(memoryText(survey, form, flags.largest === true));

@@ -106,18 +106,19 @@ const machine: Part = async (cluster, monitor) => {
 
 const values: Part = async (cluster, monitor) => {
   await monitor.expect(['ApexValueFileDamaged'], async () => {
-    await send(cluster, 1, 300, (n) => `SET page:${n} ${PAGE}`);
+    await send(cluster, 1, 400, (n) => `SET page:${n} ${PAGE}`);
     await eventually(async () => {
-      assert.match(`${await cluster.get(1, '/metrics')}`, /^apex_cold_values [23]\d\d$/m);
+      assert.match(`${await cluster.get(1, '/metrics')}`, /^apex_cold_values [234]\d\d$/m);
     });
     const names = readdirSync(cluster.directory(1), { recursive: true, encoding: 'utf8' });
     const name = names.find((it) => it.endsWith('.values'))!;
     const file = openSync(join(cluster.directory(1), name), 'r+');
-    writeSync(file, 'damage', PAGE.length / 2);
+    writeSync(file, 'damage', 150.5 * PAGE.length);
     closeSync(file);
-    // A new start begins a pass of the scrub, and the snapshot makes it keep the file.
-    await send(cluster, 1, 1, () => 'SAVE');
-    await restart(cluster, 1);
+    // If the scrub has passed that place already, its next pass begins a minute later.
+    const isFound = async () =>
+      /^apex_value_files_damaged 1$/m.test(`${await cluster.get(1, '/metrics')}`);
+    for (let second = 0; second < 120 && !(await isFound()); second++) await sleep(1000);
   });
   const kv = (...words: string[]) =>
     spawnSync(LAUNCHER, [...words, '--http', cluster.httpAddress(1)], { encoding: 'utf8' }).stdout;

@@ -117,8 +117,8 @@ export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/snapshots/snapshots.ts',
-        find: "  stepFiles(node, group, { kind: 'save-begin', meta });\n",
-        replace: `  stepFiles(node, group, { kind: 'save-begin', meta });
+        find: '  beginConfirmation(node, group);\n',
+        replace: `  beginConfirmation(node, group);
   stepRaft(node, group, { kind: 'snapshot-taken', index, keptMax: keptMax(node, group) });
 `,
       },
@@ -235,9 +235,9 @@ export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
       },
       {
         file: 'src/core/engine/snapshot/reader.ts',
-        find: '    target.revision = revision;\n',
-        replace: `    target.revision = revision;
-    this.newestRevision = Math.max(this.newestRevision ?? 0, revision);
+        find: '    if (source.isCold) return this.#addStub(table);\n',
+        replace: `    this.newestRevision = Math.max(this.newestRevision ?? 0, source.revision);
+    if (source.isCold) return this.#addStub(table);
 `,
       },
     ],

@@ -14,7 +14,7 @@ import type { ReplicasFields } from '../replicas/view.ts';
 import type { FreshnessView, ReplicationFields } from '../replication/view.ts';
 import type { RefusalView, RequestsFields, StoreJobView } from '../requests/view.ts';
 import type { SpreadingFields } from '../spreading/view.ts';
-import type { ValuesView } from '../values/view.ts';
+import type { PrefetchView } from '../values/view.ts';
 import type { ArrivalView } from '../waiters/view.ts';
 import type { WatchFields } from '../watch/view.ts';
 import type { PostponedReads } from './postponed-reads.ts';
@@ -27,8 +27,7 @@ export interface RoutingFields {
   nextSweep: Millis;
 }
 
-export type RoutingView = ValuesView &
-  RoutingFields &
+export type RoutingView = RoutingFields &
   Pick<SharedFields, 'cluster' | 'previousTurnAt'> &
   Pick<RequestsFields, 'running' | 'scriptCosts' | 'storeBudget'> &
   Pick<SpreadingFields, 'crossings' | 'forwarded' | 'planner'> &
@@ -39,6 +38,7 @@ export type RoutingView = ValuesView &
   Pick<DirectoryFields, 'directory'> &
   Pick<WatchFields, 'watch'> &
   Pick<RedeliveryFields, 'redelivery'> &
+  PrefetchView &
   StatusView &
   StoreJobView &
   RefusalView &

@@ -26,10 +26,13 @@ export interface SnapshotsFields {
   readonly snapshotsOut: SnapshotsOut;
 }
 
-export type SnapshotsView = SnapshotsFields &
+/** What it takes to step a group's snapshot files, which may install a state. */
+export type SnapshotStepView = SnapshotsFields &
   Pick<SharedFields, 'placement'> &
   Pick<ReplicationFields, 'diskRouter'> &
   PhaseView &
   LogSpaceView &
   HistoryView &
   HashCheckView;
+
+export type SnapshotsView = SnapshotStepView;

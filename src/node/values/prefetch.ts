@@ -34,7 +34,7 @@ import type { RoutedRequest } from '../requests/batch.ts';
 import type { RequestVisitor } from '../requests/summary.ts';
 import type { Route } from '../route.ts';
 import type { HeldRequest, Prefetch } from './state.ts';
-import type { ValuesView } from './view.ts';
+import type { PrefetchView } from './view.ts';
 
 const READS_MAX = 256;
 /** The bytes that are being read, and those that wait for their requests. */
@@ -50,11 +50,11 @@ const PENDING = new Uint8Array(0);
 class Fetcher implements RequestVisitor {
   /** The reads that those keys wait for. */
   readonly awaited: Prefetch[] = [];
-  readonly #node: ValuesView;
+  readonly #node: PrefetchView;
   readonly #store: StoreState;
   readonly #record = newRecordView();
 
-  constructor(node: ValuesView, store: StoreState) {
+  constructor(node: PrefetchView, store: StoreState) {
     this.#node = node;
     this.#store = store;
   }
@@ -104,7 +104,7 @@ class Fetcher implements RequestVisitor {
 }
 
 /** Drops the items that are old, and the oldest others until `length` more bytes fit. */
-function hasRoomFor({ values, now }: ValuesView, length: number): boolean {
+function hasRoomFor({ values, now }: PrefetchView, length: number): boolean {
   for (const prefetch of values.prefetched) {
     if (now < prefetch.until && values.prefetchedBytes + length <= BYTES_MAX) break;
     values.prefetched.delete(prefetch);
@@ -115,7 +115,10 @@ function hasRoomFor({ values, now }: ValuesView, length: number): boolean {
 }
 
 /** False: the completion is not that of a prefetch. */
-export function takePrefetched({ values }: ValuesView, { ticket, bytes }: DiskCompletion): boolean {
+export function takePrefetched(
+  { values }: PrefetchView,
+  { ticket, bytes }: DiskCompletion,
+): boolean {
   const prefetch = values.reads.get(ticket);
   if (prefetch === undefined) return false;
   values.reads.delete(ticket);
@@ -127,7 +130,7 @@ export function takePrefetched({ values }: ValuesView, { ticket, bytes }: DiskCo
 
 /** Rule 1. Returns whether the request waits. */
 export function holdForValues(
-  node: ValuesView,
+  node: PrefetchView,
   route: Route,
   connection: Connection,
   request: RoutedRequest,
@@ -151,7 +154,7 @@ export function holdForValues(
 }
 
 /** Removes and returns the requests that need wait no longer. */
-export function takeReady({ values, now }: ValuesView): HeldRequest[] {
+export function takeReady({ values, now }: PrefetchView): HeldRequest[] {
   const ready: HeldRequest[] = [];
   for (const [connection, held] of values.held) {
     if (now < held.until && held.awaited.some(({ isDone }) => !isDone)) continue;
@@ -162,7 +165,7 @@ export function takeReady({ values, now }: ValuesView): HeldRequest[] {
 }
 
 /** Rule 2. Call it after the turn has applied what it could. */
-export function prefetchEntries(node: ValuesView): void {
+export function prefetchEntries(node: PrefetchView): void {
   hasRoomFor(node, 0);
   for (const group of node.awake) {
     const { store, raft } = group;

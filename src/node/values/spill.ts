@@ -11,10 +11,7 @@
  *    rests for some time that grows with the lap's work.
  */
 import { crc32c } from '../../base/crc32c.ts';
-import { failure } from '../../base/errors.ts';
-import type { DiskCompletion } from '../../core/disk.ts';
 import { Batch, gather } from '../../core/engine/cold/spill.ts';
-import { failNode } from '../common.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import type { Replica, Steps } from './state.ts';
 import { startTask } from './tasks.ts';
@@ -93,7 +90,7 @@ function* carry(node: ValuesView, replica: Replica, batch: Batch): Steps {
   replica.sealed.add(batch);
   values.batches++;
   values.leavingBytes += batch.leavingBytes;
-  const isDurable = yield* write(node, replica, batch);
+  const isDurable = yield* write(replica, batch);
   if (!isDurable) {
     values.retryAt = node.now + RETRY_MS;
     if (replica.appending === batch.file) replica.appending = null;
@@ -110,21 +107,17 @@ function* carry(node: ValuesView, replica: Replica, batch: Batch): Steps {
 }
 
 /** Returns whether the batch is on the disk. */
-function* write(node: ValuesView, replica: Replica, batch: Batch): Steps<boolean> {
+function* write(replica: Replica, batch: Batch): Steps<boolean> {
   const { offset } = batch;
   const file = batch.file.name;
   const bytes = batch.seal();
-  const succeeded = ({ code }: DiskCompletion, mayBeFull = true): boolean => {
-    if (code !== 'OK' && !(code === 'ENOSPC' && mayBeFull))
-      failNode(node, failure('DISK_FAILED', `${code} while writing ${file}`));
-    return code === 'OK';
-  };
   if (offset === 0) {
-    if (!succeeded(yield { kind: 'create', file, bytes: 0 })) return false;
-    if (!succeeded(yield { kind: 'sync-directory' }, false)) return false;
+    if ((yield { kind: 'create', file, bytes: 0 }).code !== 'OK') return false;
+    if ((yield { kind: 'sync-directory' }).code !== 'OK') return false;
     if (replica.appending === batch.file) replica.isCreated = true;
   }
-  if (!succeeded(yield { kind: 'write', file, offset, parts: [bytes], sync: true })) return false;
+  const { code } = yield { kind: 'write', file, offset, parts: [bytes], sync: true };
+  if (code !== 'OK') return false;
   const copy = (yield { kind: 'read', file, offset, length: bytes.length, fresh: true }).bytes;
   const isWhole = copy.length === bytes.length;
   return isWhole && crc32c(copy, 0, copy.length) === crc32c(bytes, 0, bytes.length);

@@ -38,6 +38,8 @@ export interface Task {
   readonly replica: Replica;
   readonly steps: Steps;
   waitsFor: Pause | 'disk';
+  /** Its last disk operation, and the completion that it has not been given yet. */
+  operation: DiskOperation | null;
   completion: DiskCompletion | null;
 }
 

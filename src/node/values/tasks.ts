@@ -2,9 +2,11 @@
  * Runs the tasks on value files. Each is a generator that reads like blocking code, and is resumed
  * only at the end of a turn, while its store has no paused job. So it may look at records and move them.
  */
-import type { DiskCompletion } from '../../core/disk.ts';
+import { failure } from '../../base/errors.ts';
+import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
+import { failNode } from '../common.ts';
 import { takePrefetched } from './prefetch.ts';
 import { Replica, type Steps, type Task } from './state.ts';
 import type { ValuesView } from './view.ts';
@@ -19,7 +21,7 @@ export function replicaOf({ values }: ValuesView, store: StoreState, files: Snap
 
 /** The task runs at once, up to its first yield. */
 export function startTask(node: ValuesView, replica: Replica, steps: Steps): void {
-  const task: Task = { replica, steps, waitsFor: 'next-turn', completion: null };
+  const task: Task = { replica, steps, waitsFor: 'next-turn', operation: null, completion: null };
   node.values.tasks.push(task);
   replica.store.slab.cold.tasks++;
   resume(node, task);
@@ -30,9 +32,18 @@ export function taskCompleted(node: ValuesView, completion: DiskCompletion): voi
   const { values } = node;
   const task = values.waiting.get(completion.ticket)!;
   values.waiting.delete(completion.ticket);
+  if (isFatal(task.operation!, completion)) {
+    const { kind } = task.operation!;
+    failNode(node, failure('DISK_FAILED', `${completion.code} in ${kind} of a value file`));
+  }
+  task.operation = null;
   task.completion = completion;
   task.waitsFor = 'next-turn';
 }
+
+/** After a failed change, the state of the disk is unknown (core/disk.ts). Tasks handle the other errors. */
+const isFatal = ({ kind }: DiskOperation, { code }: DiskCompletion): boolean =>
+  kind === 'sync-directory' ? code !== 'OK' : kind !== 'read' && code === 'EIO';
 
 export function resumeTasks(node: ValuesView, isSlice: boolean): void {
   for (const task of [...node.values.tasks]) {
@@ -53,6 +64,7 @@ function resume(node: ValuesView, task: Task): void {
   else {
     const ticket = values.nextTicket++;
     task.waitsFor = 'disk';
+    task.operation = step.value;
     values.waiting.set(ticket, task);
     node.diskRouter.submit('values', replica.store.config.group, [
       { ticket, operation: step.value },

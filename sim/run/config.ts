@@ -179,8 +179,8 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   return overrides.faults === null ? full : restrict(full, overrides.faults);
 }
 
-/** Authors make commands longer, so the other seeds also have entries without them. */
 const VALUE_FILES_PERMILLE = 600;
+/** Authors make commands longer, so the other seeds also have entries without them. */
 const TRAIL_PERMILLE = 300;
 const SET_BACK_PERMILLE = 250;
 const OPERATOR_PERMILLE = 280;
@@ -316,7 +316,6 @@ function drawEntryMemory(stream: Stream) {
   };
 }
 
-/** The few scripts of a run would seldom be sampled at the default, and never fill a follower's memory. */
 /** In most seeds, values leave memory. Each start of a node then draws its own budget (cluster.ts). */
 export function withValueFiles(config: RunConfig, stream: Stream): RunConfig {
   if (!stream.permille(VALUE_FILES_PERMILLE)) return config;
@@ -331,6 +330,7 @@ export function withValueFiles(config: RunConfig, stream: Stream): RunConfig {
   return { ...config, node };
 }
 
+/** The few scripts of a run would seldom be sampled at the default, and never fill a follower's memory. */
 function drawScriptEffects(stream: Stream) {
   const { effectsBytesMax } = NODE_DEFAULTS;
   return {

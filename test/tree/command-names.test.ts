@@ -31,6 +31,8 @@ const ALLOWED = [
   'script-interests.ts',
   // After a SELECT that is invalid, the rest of a piped script would run in another database.
   'script.ts',
+  // The doctor looks for the limit that is called `memory`, which is no command.
+  'store.ts',
   // Only QUIT closes a connection because the client has asked for it.
   'stream.ts',
   // CLIENT CACHING lasts through every subcommand of CLIENT.

@@ -34,6 +34,7 @@ function setup() {
     groups: [group],
     routes,
     records: [],
+    values: { isBehind: false },
     now: 100,
   };
   const stalledWork = new StalledWorkCheck();

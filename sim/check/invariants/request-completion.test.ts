@@ -33,6 +33,7 @@ describe('open requests', () => {
       waiters: { requests: { open: 0 } },
       redelivery: { settlements: new Map() },
       pausedJob: null,
+      values: { held: new Map() },
       postponedReads: { queue: [] },
       directory: new DirectoryState(),
       heldPublishes: { byConnection: new Map() },

@@ -3,8 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
 import { quotaForDisk } from '../../../src/core/default-quota.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import { MEMORY } from '../../../src/node/storage/memory-room.ts';
-import { refusalsOf } from '../../../src/operator/health/refusals.ts';
+import { lacksMemory, MEMORY } from '../../../src/node/storage/memory-room.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { type Knobs, startScenario, startThree } from '../directed.ts';
@@ -53,7 +52,9 @@ describe.each([7, 8])('at feature level %d', (featureLevel) => {
     const { memory } = scenario.state(one).space;
     expect(memory.usedBytes).toBeGreaterThan(FULL_BYTES);
     expect(memory.usedBytes).toBeLessThan(1.1 * FULL_BYTES);
-    expect(refusalsOf(scenario.state(other))[0]!.text).toContain(`memory of node ${one} is full`);
+    const heard = scenario.state(other);
+    expect(lacksMemory(heard, heard.groups[0]!)).toBe(true);
+    expect(heard.space.memory.reports.get(one)!.level).toBeGreaterThanOrEqual(MEMORY.FULL);
     const adding = ['EVAL', FAMILY.call.source, '1', 'new', 'SET', 'new', 'v'];
     const replies = client.ask(
       'STRLEN k0:0',
@@ -117,7 +118,7 @@ test('a node whose machine runs out of memory is full at its present size, until
   expect(space.memory.fullBytes).toBe(FULL_BYTES);
   expect(flood(scenario, client)).toMatch(REFUSED);
   expect(space.memory.usedBytes).toBeLessThan(FULL_BYTES / 2);
-  expect(refusalsOf(scenario.state(one))[0]!.text).toContain('other processes');
+  expect(space.memory.fullBytes).toBeLessThan(FULL_BYTES / 2);
   spareBytes = 2 * GIB;
   scenario.pass(300);
   expect([client.ask('SET new v'), space.memory.level]).toEqual([[OK], MEMORY.AMPLE]);

@@ -17,7 +17,6 @@ import { type Headroom, ResultLane } from '../results.ts';
 import { TX_WORK_BYTES_MAX } from '../transaction.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
-import type { Batch } from './cold/spill.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import type { Fence } from './fence.ts';
@@ -117,7 +116,7 @@ export type StoreEvent =
   | { readonly kind: 'load-end' }
   | { readonly kind: 'load-abort' }
   /** Gives the next records of a durable batch their stubs (cold/spill.ts). */
-  | { readonly kind: 'adopt'; readonly batch: Batch; readonly itemsMax: number }
+  | { readonly kind: 'adopt'; readonly batch: DurableBatch; readonly itemsMax: number }
   /** Brings back the cold values that were read twice. */
   | { readonly kind: 'restore-wanted' }
   /** Runs a slice of background work. `budget` is roughly a number of records. */
@@ -286,6 +285,10 @@ export function clearStoreOut(out: StoreOut, keepsRows = false): void {
   out.snapshotAbandoned = false;
   out.loaded = null;
   out.failed = null;
+}
+
+interface DurableBatch {
+  adopt(state: StoreState, itemsMax: number): void;
 }
 
 /** With the default budget, a turn waits for 128 cold values. */

@@ -7,12 +7,12 @@ import { crc32c } from '../../base/crc32c.ts';
 import { groupId, logIndex, type Term, term } from '../../base/units.ts';
 import { MEMBERS_MAX } from '../members.ts';
 import {
-  FILE_VERSION,
   HEADER_BYTES_MAX,
   HEADER_BYTES_MIN,
   headerBytesOf,
   makeHeader,
   readHeader,
+  STUBS_VERSION,
 } from './file-format.ts';
 import { identityOf } from './files.ts';
 import {
@@ -196,7 +196,7 @@ describe('a file header', () => {
 
   test('of another version is too new only if its CRC is valid', () => {
     const bytes = HEADER.bytes.slice();
-    bytes[4] = FILE_VERSION + 1;
+    bytes[4] = STUBS_VERSION + 1;
     expect(readHeader(bytes)).toBe('damaged');
     putU32(bytes, 44, crc32c(bytes, 48, bytes.length, crc32c(bytes, 0, 44)));
     expect(readHeader(bytes)).toBe('too-new');

@@ -19,9 +19,9 @@ import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { decodeConfiguration, encodeConfiguration, MEMBER_BYTES, MEMBERS_MAX } from '../members.ts';
 import type { SnapshotMeta } from '../types.ts';
 
-export const FILE_VERSION = 1;
+const FILE_VERSION = 1;
 /** The version of a file with stubs, which is useless without its node's value files. */
-const STUBS_VERSION = 2;
+export const STUBS_VERSION = 2;
 const MAGIC = 0x4658_5041;
 const CRC_AT = 44;
 const CONFIGURATION_AT = 48;

@@ -13,7 +13,7 @@ import { figuresOf, peakBytesOf } from '../metrics/data-figures.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { memberLevels } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
-import { capacityOf } from '../storage/capacity.ts';
+import { capacityOf } from './capacity.ts';
 import type { AdminView } from './view.ts';
 
 /** The smallest quorum of any group, without its leader. */

@@ -89,7 +89,7 @@ export class DraftCollections implements Workspace {
     }
     const collection = this.#take(COLLECTION_TYPES[key.type]!, key.database);
     this.countSequences(collection.type.orders.length);
-    if (key.isUnread) this.#draft.borrow(key);
+    if (key.isUnread) this.#draft.borrowed.add(this.#draft.store.slab, key);
     collection.open(key.value, key.valueAt);
     collection.key = key;
     key.collection = collection;

@@ -26,6 +26,7 @@ import {
   TABLES,
   VALUE_BYTES_MAX,
 } from '../../types.ts';
+import { BorrowedValues } from '../cold/borrowed.ts';
 import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
@@ -57,7 +58,6 @@ import { PHASE } from './progress.ts';
 const NONE = new Uint8Array(0);
 /** The work of visiting one key object. */
 const VISIT_WORK = 8 * WORK.STEP;
-const BORROWED_BYTES_MAX = 32 * 1024 * 1024;
 
 export class Draft {
   /** The database that steps act on. */
@@ -133,9 +133,7 @@ export class Draft {
   readonly #tableKeys = new Uint32Array(TABLES);
   #counted = 0;
   readonly #record = newRecordView();
-  /** The keys with a borrowed value, and the length of those values. */
-  readonly #borrowed: DraftKey[] = [];
-  borrowedBytes = 0;
+  readonly borrowed = new BorrowedValues();
 
   readonly budget: Budget;
 
@@ -237,7 +235,7 @@ export class Draft {
       key.collection = null;
       key.isCarried = false;
     }
-    if (this.borrowedBytes > 0) this.#forgetBorrowed();
+    if (this.borrowed.bytes > 0) this.borrowed.clear();
     this.#collections?.end();
     this.notifier?.endRequest();
     this.#state?.pages.rollBack();
@@ -260,7 +258,7 @@ export class Draft {
     key.value = NONE;
     key.origin = null;
     key.collection = null;
-    if (this.borrowedBytes > 0) this.#forgetBorrowed();
+    if (this.borrowed.bytes > 0) this.borrowed.clear();
     this.#collections?.release();
     this.#index.clear();
     this.#record.bytes = NONE;
@@ -283,47 +281,20 @@ export class Draft {
       const key = this.#keys[row]!;
       const isCandidate = key.keyBytes === keyBytes && key.database === database;
       if (!isCandidate || !isNamed(key, bytes, keyAt)) continue;
-      if (key.isUnread && !isHeadOnly) this.borrow(key);
+      if (key.isUnread && !isHeadOnly) this.borrowed.add(table.slab, key);
       return key.isCarried ? this.#takeOver(key) : key;
     }
     const key = this.#newKey(table, bytes, keyAt, keyBytes);
     if (isStored) this.#load(table, key);
-    if (key.isUnread && !isHeadOnly) this.borrow(key);
+    if (key.isUnread && !isHeadOnly) this.borrowed.add(table.slab, key);
     return key;
-  }
-
-  /** Fetches the value of a key that `isUnread`. */
-  borrow(key: DraftKey): void {
-    key.isUnread = false;
-    if (key.isChanged) return;
-    this.#readValue(key, !HEAD_ONLY);
-    this.#borrowed.push(key);
-    this.borrowedBytes += key.valueBytes;
-  }
-
-  /** Drops the copies that no later command needs, so that a request cannot borrow more than the memory. */
-  returnBorrowed(): void {
-    if (this.borrowedBytes < BORROWED_BYTES_MAX) return;
-    this.borrowedBytes = 0;
-    for (const key of this.#borrowed.splice(0)) {
-      if (!key.isCold || key.isChanged || key.collection !== null) continue;
-      this.#readValue(key, HEAD_ONLY);
-      key.isUnread = true;
-    }
-  }
-
-  #readValue(key: DraftKey, isHeadOnly: boolean): void {
-    const { slab } = this.#state!;
-    readRecord(slab.bytesAt(key.address), slab.offsetAt(key.address), this.#record, isHeadOnly);
-    key.value = this.#record.bytes;
-    key.valueAt = this.#record.valueAt;
   }
 
   /** Call it after each command that runs from its words. */
   endCommand(): void {
     this.#collections?.endCommand();
     this.notifier?.endCommand();
-    if (this.borrowedBytes > 0) this.returnBorrowed();
+    if (this.borrowed.bytes > 0) this.borrowed.trim(this.#state!.slab);
   }
 
   countLookup(key: DraftKey): void {
@@ -447,11 +418,6 @@ export class Draft {
 
   noteDeadline(deadline: number): void {
     if (deadline < this.earliestDeadline) this.earliestDeadline = deadline;
-  }
-
-  #forgetBorrowed(): void {
-    this.#borrowed.length = 0;
-    this.borrowedBytes = 0;
   }
 
   #discard(key: DraftKey): void {

@@ -87,7 +87,7 @@ export class SearchIndexes implements Derived, Meter {
 
   constructor(state: StoreState) {
     this.state = state;
-    this.vectors = new VectorStore(state);
+    this.vectors = new VectorStore(state, this);
     this.postponed = new PostponedReads(state);
   }
 

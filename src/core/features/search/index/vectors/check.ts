@@ -23,7 +23,7 @@ export function checkVectors(state: StoreState): void {
 }
 
 function checkIndex(state: StoreState, definition: Definition): void {
-  const stored = new StoredDocuments(state);
+  const stored = new StoredDocuments(state, searchOf(state));
   const copy = searchOf(state).vectors.of(definition);
   const attributes = definition.attributes.filter(({ vector }) => vector !== null);
   let rowsLeft = attributes.reduce((sum, attribute) => sum + copy.columnOf(attribute).count, 0);

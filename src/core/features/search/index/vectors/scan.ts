@@ -15,7 +15,7 @@ import type { Measured } from '../../vectors/nearest.ts';
 import type { IndexReader } from '../index-reader.ts';
 import { type Column, NO_ROW } from './column.ts';
 import type { IndexVectors } from './index-vectors.ts';
-import { StoredDocuments } from './stored-documents.ts';
+import { type Builds, StoredDocuments } from './stored-documents.ts';
 
 /** Looking at a candidate, and what a row costs more if it is measured alone. */
 const CANDIDATE_WORK = 4 * WORK.STEP;
@@ -39,13 +39,13 @@ export class Scan {
   readonly #rowWork: number;
   readonly #stored: StoredDocuments;
 
-  constructor(keys: KeySpace, target: ScanTarget) {
+  constructor(keys: KeySpace, target: ScanTarget, builds: Builds) {
     this.#keys = keys;
     this.#target = target;
     this.#column = target.vectors.columnOf(target.attribute);
     this.#distances = new Distances(this.#column.space, target.query);
     this.#rowWork = vectorWork(this.#column.space);
-    this.#stored = new StoredDocuments(storeOf(keys));
+    this.#stored = new StoredDocuments(storeOf(keys), builds);
   }
 
   /** Only for a lone read. It goes from the last row to the first, because a row moves only downwards. */

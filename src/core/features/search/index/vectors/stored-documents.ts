@@ -9,14 +9,21 @@ import { analyze } from '../analysis.ts';
 import { AFTER_DOCUMENTS, DocumentCell, documentIn, headOf, KIND, u32 } from '../cells.ts';
 import { IndexTree } from '../index-tree.ts';
 import { findKey, sourceOf } from '../key-source.ts';
-import { searchOf } from '../search-indexes.ts';
+import type { Progress } from '../progress.ts';
+
+/** How far each index is built. */
+export interface Builds {
+  progressOf(definition: Definition): Progress;
+}
 
 export class StoredDocuments {
   readonly #state: StoreState;
+  readonly #builds: Builds;
   /** A draft of its own, so that the running request's keys, fuel and limits stay as they are. */
   #draft: Draft | null = null;
 
-  constructor(state: StoreState) {
+  constructor(state: StoreState, builds: Builds) {
+    this.#builds = builds;
     this.#state = state;
   }
 
@@ -46,7 +53,7 @@ export class StoredDocuments {
     draft.logTime = 0;
     const found = findKey(draft, key);
     const source = sourceOf(draft, found, definition, 'stored');
-    const progress = searchOf(state).progressOf(definition);
+    const progress = this.#builds.progressOf(definition);
     // A step of the first pass that has paused has not yet moved its progress past this key.
     const count = (found.hashHigh >= progress.built && progress.ahead) || progress.passed;
     const attributes = wanted.filter(({ vector, position }) => vector !== null && position < count);

@@ -13,7 +13,7 @@ import type { IndexUpdate } from '../update.ts';
 import type { Allocate } from './column.ts';
 import { IndexVectors, LOAD_WORK } from './index-vectors.ts';
 import { Scan } from './scan.ts';
-import { StoredDocuments } from './stored-documents.ts';
+import { type Builds, StoredDocuments } from './stored-documents.ts';
 
 export const hasVectors = ({ attributes }: Definition): boolean =>
   attributes.some(({ vector }) => vector !== null);
@@ -22,11 +22,13 @@ export class VectorStore {
   /** By the head of the index. */
   readonly #indexes = new Map<string, IndexVectors>();
   readonly #stored: StoredDocuments;
+  readonly #builds: Builds;
   readonly #budget: Budget;
   readonly #allocate: Allocate;
 
-  constructor(state: StoreState) {
-    this.#stored = new StoredDocuments(state);
+  constructor(state: StoreState, builds: Builds) {
+    this.#stored = new StoredDocuments(state, builds);
+    this.#builds = builds;
     this.#budget = state.budget;
     this.#allocate = state.config.allocate;
   }
@@ -104,7 +106,8 @@ export class VectorStore {
     const vectors = isLoneRead
       ? this.of(definition)
       : (this.#indexes.get(headOf(definition)) ?? this.#newCopy(definition, true));
-    const scan = new Scan(keys, { index, attribute, vectors, query: new Uint8Array(vector) });
+    const target = { index, attribute, vectors, query: new Uint8Array(vector) };
+    const scan = new Scan(keys, target, this.#builds);
     if (isLoneRead && candidates === null) return yield* scan.all();
     // Other requests go by the index's documents. Their work is then the same on every replica,
     // and they load no document whose key they have changed.

@@ -9,9 +9,9 @@ import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { fillOf } from '../../core/features/eviction/fill.ts';
 import { sharedBytes } from '../cache/size.ts';
 import type { CommonView } from '../common.ts';
-import { spareDiskBytes } from './disk-space.ts';
-import { memoryUseOf } from './memory-use.ts';
-import type { LogSpaceView } from './view.ts';
+import { spareDiskBytes } from '../storage/disk-space.ts';
+import { memoryUseOf } from '../storage/memory-use.ts';
+import type { LogSpaceView } from '../storage/view.ts';
 
 type CapacityView = CommonView & Pick<LogSpaceView, 'space'>;
 

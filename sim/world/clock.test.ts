@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { millis, NEVER } from '../../src/base/units.ts';
 import { Clock } from './clock.ts';
@@ -71,10 +71,10 @@ describe('clocks', () => {
     expect(changes).toBe(1);
   });
 
-  test('a deadline falls on the first microsecond at which the clock shows it', () => {
+  test('a deadline falls on the first microsecond at which the clock shows it', async () => {
     const drift = fc.integer({ min: -400_000, max: 400_000 });
     const span = fc.integer({ min: 0, max: 3_000_000_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(drift, span, span, (ppm, startUs, aheadUs) => {
         const { clock, go } = clockAt();
         go(startUs);
@@ -92,13 +92,13 @@ describe('clocks', () => {
     );
   });
 
-  test('no fault makes the monotonic clock go back', () => {
+  test('no fault makes the monotonic clock go back', async () => {
     const change = fc.record({
       advanceUs: fc.integer({ min: 0, max: 5_000_000 }),
       action: fc.constantFrom('drift', 'freeze', 'thaw', 'step'),
       amount: fc.integer({ min: -500_000, max: 500_000 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
         const { clock, go } = clockAt();
         let now = 0;

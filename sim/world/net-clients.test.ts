@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -66,7 +66,7 @@ class Fixture {
 const sequence = (length: number): Uint8Array => Uint8Array.from({ length }, (_, at) => at);
 
 describe('streams of bytes', () => {
-  test('with any segmentation, both directions deliver the same bytes in order', () => {
+  test('with any segmentation, both directions deliver the same bytes in order', async () => {
     const knobs = fc.record({
       fragmentPermille: fc.constantFrom(0, 300, 1_000),
       fragmentBytesMax: fc.constantFrom(1, 7, 64),
@@ -74,7 +74,7 @@ describe('streams of bytes', () => {
       slowReaderPermille: fc.constantFrom(0, 1_000),
     });
     const sizes = fc.array(fc.integer({ min: 0, max: 300 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(knobs, sizes, (given, lengths) => {
         const fixture = new Fixture(given);
         const client = fixture.connect();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Scheduler } from './scheduler.ts';
 import { eventKind, fingerprint, firstDivergence, TraceRecorder } from './trace.ts';
@@ -6,9 +6,9 @@ import { eventKind, fingerprint, firstDivergence, TraceRecorder } from './trace.
 const KIND = eventKind('test');
 
 describe('the order of events', () => {
-  test('events run in time order, and ties run in scheduling order', () => {
+  test('events run in time order, and ties run in scheduling order', async () => {
     const times = fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(times, (dues) => {
         const scheduler = new Scheduler();
         const ran: [number, number][] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   align8,
@@ -26,7 +26,7 @@ import {
 
 const safe = fc.nat(Number.MAX_SAFE_INTEGER);
 
-test('putInteger writes the decimal text of any safe integer, and integerBytesOf has its length', () => {
+test('putInteger writes the decimal text of any safe integer, and integerBytesOf has its length', async () => {
   const edges = [-0, 999_999_999, 1e9, 9_007_198_999_999_999, 1e15, Number.MAX_SAFE_INTEGER];
   const isWritten = (value: number): void => {
     const bytes = new Uint8Array(20);
@@ -34,12 +34,14 @@ test('putInteger writes the decimal text of any safe integer, and integerBytesOf
     expect(String.fromCharCode(...bytes.subarray(start, 19))).toBe(`${value}`);
     expect(integerBytesOf(value)).toBe(19 - start);
   };
-  fc.assert(fc.property(fc.maxSafeInteger(), isWritten), { examples: edges.map((edge) => [edge]) });
+  await fc.assert(fc.property(fc.maxSafeInteger(), isWritten), {
+    examples: edges.map((edge) => [edge]),
+  });
 });
 
 describe('integers in bytes', () => {
-  test('agree with the platform’s DataView, in both orders and at any offset', () => {
-    fc.assert(
+  test('agree with the platform’s DataView, in both orders and at any offset', async () => {
+    await fc.assert(
       fc.property(safe, fc.nat(7), (value, at) => {
         const bytes = new Uint8Array(16);
         const view = new DataView(bytes.buffer);
@@ -102,8 +104,8 @@ describe('byte strings', () => {
     expect(concatBytes([]).length).toBe(0);
   });
 
-  test('round-trip through hex, which must be lower-case', () => {
-    fc.assert(
+  test('round-trip through hex, which must be lower-case', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(equalBytes(fromHex(toHex(bytes)), bytes)).toBe(true);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { fromHex } from './bytes.ts';
 import { accelerateCrc32c, crc32c, patchCrc32c } from './crc32c.ts';
@@ -43,8 +43,8 @@ describe('crc32c', () => {
     }
   });
 
-  test('chains: seeding with the CRC of a prefix gives the CRC of the whole', () => {
-    fc.assert(
+  test('chains: seeding with the CRC of a prefix gives the CRC of the whole', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(300), (bytes, cut) => {
         const middle = Math.min(cut, bytes.length);
         const beginning = crc32c(bytes, 0, middle);
@@ -96,7 +96,7 @@ describe('an accelerated implementation', () => {
   });
 });
 
-test('a patched CRC is that of the overwritten message', () => {
+test('a patched CRC is that of the overwritten message', async () => {
   const lengths = fc.oneof(fc.nat(40), fc.nat(70_000), fc.constant(2 ** 23 - 1));
   const property = fc.property(fc.nat(40), fc.uint8Array(), lengths, (at, part, bytesAfter) => {
     const end = at + part.length;
@@ -106,7 +106,7 @@ test('a patched CRC is that of the overwritten message', () => {
     const patched = patchCrc32c(crc, before, crc32c(bytes, at, end), bytesAfter);
     expect(patched).toBe(crc32c(bytes, 0, bytes.length));
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test('the CRC of a long message equals the chained CRCs of its single bytes', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareHash, hashToHex, Wyhash } from './hash.ts';
 import { asciiBytes } from './text.ts';
@@ -158,11 +158,11 @@ describe('wyhash', () => {
     expect(hashHex(ramp(49), 3n)).toBe(hex16(reference(later, ramp(49), 3n)));
   });
 
-  test('equals the BigInt reference for any bytes, any seed and any offset', () => {
+  test('equals the BigInt reference for any bytes, any seed and any offset', async () => {
     // Long carries come from words of all ones and all zeros, so they are drawn on purpose.
     const byte = fc.oneof(fc.constantFrom(0, 0x7f, 0x80, 0xff), fc.nat(255));
     const bytes = fc.array(byte, { maxLength: 210 }).map((list) => Uint8Array.from(list));
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, fc.bigInt({ min: 0n, max: MASK }), fc.nat(20), (whole, seed, skip) => {
         const from = Math.min(skip, whole.length);
         const expected = hex16(reference(OURS, whole.subarray(from), seed));

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Heap } from './heap.ts';
 
 const byNumber = (left: number, right: number): number => left - right;
 
 describe('a heap', () => {
-  test('pops the smallest item first, however pushes and pops alternate', () => {
-    fc.assert(
+  test('pops the smallest item first, however pushes and pops alternate', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.option(fc.integer({ min: -20, max: 20 }))), (actions) => {
         const heap = new Heap<number>(byNumber);
         const model: number[] = [];
@@ -26,7 +26,7 @@ describe('a heap', () => {
     );
   });
 
-  test('pops in the same order for any push order, given a total order', () => {
+  test('pops in the same order for any push order, given a total order', async () => {
     const rows = [0, 1, 2, 3, 4, 5].map((sequence) => ({ time: sequence >> 1, sequence }));
     const drain = (items: readonly (typeof rows)[number][]): number[] => {
       const heap = new Heap<(typeof rows)[number]>(
@@ -35,7 +35,7 @@ describe('a heap', () => {
       for (const item of items) heap.push(item);
       return items.map(() => heap.pop()!.sequence);
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(rows, { minLength: 6 }), (order) => {
         expect(drain(order)).toEqual([0, 1, 2, 3, 4, 5]);
       }),

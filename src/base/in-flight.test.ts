@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { InFlight } from './in-flight.ts';
 
-test('it holds what a Map holds, in the same order', () => {
-  fc.assert(
+test('it holds what a Map holds, in the same order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(20)), { maxLength: 60 }), (steps) => {
       const running = new InFlight<string>();
       const model = new Map<number, string>();

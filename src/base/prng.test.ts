@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow, nextBetween, nextWord, type Prng, shuffle } from './prng.ts';
 import { nextChance } from './testing/chance.ts';
@@ -32,9 +32,9 @@ describe('the generator', () => {
     ]);
   });
 
-  test('equals the BigInt reference from any state', () => {
+  test('equals the BigInt reference from any state', async () => {
     const word = fc.nat(0xffff_ffff);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.record({ a: word, b: word, c: word, d: word }), (seed) => {
         const expected = reference(seed);
         const prng = { ...seed };

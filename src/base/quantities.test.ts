@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   exactDurationText,
@@ -45,9 +45,9 @@ test('a number alone has the unit that the caller names', () => {
   expect(parseDuration('1m', 's')).toBe(60_000);
 });
 
-test('exact texts are read back as they were written', () => {
+test('exact texts are read back as they were written', async () => {
   const units = fc.constantFrom(1, 1000, 1024, 60_000, 2 ** 30, 86_400_000);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(2048), units, (count, unit) => {
       expect(parseSize(exactSizeText(count * unit))).toBe(count * unit);
       expect(parseDuration(exactDurationText(count * unit))).toBe(count * unit);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from './bytes.ts';
 import {
@@ -59,8 +59,8 @@ describe('UTF-8', () => {
     expect(decodeUtf8(bytes)).toBe('\ufffd'.repeat(replacements));
   });
 
-  test('encodes and decodes as the platform does, for any text', () => {
-    fc.assert(
+  test('encodes and decodes as the platform does, for any text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (text) => {
         const bytes = encodeUtf8(text);
         expect(toHex(bytes)).toBe(toHex(new TextEncoder().encode(text)));
@@ -71,7 +71,7 @@ describe('UTF-8', () => {
     );
   });
 
-  test('validates and replaces as the platform does, for any bytes', () => {
+  test('validates and replaces as the platform does, for any bytes', async () => {
     const lenient = new TextDecoder('utf-8', { ignoreBOM: true });
     const strict = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
     const isFine = (bytes: Uint8Array): boolean => {
@@ -82,7 +82,7 @@ describe('UTF-8', () => {
         return false;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(nearlyUtf8, fc.uint8Array({ maxLength: 20 })), (bytes) => {
         expect(decodeUtf8(bytes)).toBe(lenient.decode(bytes));
         expect(isUtf8(bytes)).toBe(isFine(bytes));
@@ -147,7 +147,7 @@ describe('decimal i64', () => {
     }
   });
 
-  test('parseClampedI64 agrees with parseI64', () => {
+  test('parseClampedI64 agrees with parseI64', async () => {
     const safe = Number.MAX_SAFE_INTEGER;
     const nearLimit = fc
       .tuple(
@@ -157,7 +157,7 @@ describe('decimal i64', () => {
       )
       .map(([limit, digit, place]) => `${limit + digit * 10n ** place}`);
     const texts = fc.oneof(nearLimit, fc.stringMatching(/^[-+ /:019]{0,4}$/));
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         const exact = parse(text);
         const clamped = exact === null ? null : Math.max(-safe, Math.min(safe, Number(exact)));
@@ -167,12 +167,12 @@ describe('decimal i64', () => {
     );
   });
 
-  test('round-trips for any value', () => {
+  test('round-trips for any value', async () => {
     const value = fc.oneof(
       fc.bigInt({ min: I64_MIN, max: I64_MAX }),
       fc.bigInt({ min: -1000n, max: 1000n }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(value, (number) => {
         const bytes = formatI64(number);
         expect(parseI64(bytes, 0, bytes.length)).toBe(number);
@@ -181,9 +181,9 @@ describe('decimal i64', () => {
     );
   });
 
-  test('is accepted only in canonical form', () => {
+  test('is accepted only in canonical form', async () => {
     const text = fc.string({ unit: fc.constantFrom('-', '+', ' ', '0', '1', '9', 'a') });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (candidate) => {
         const value = parse(candidate);
         if (value !== null) expect(value.toString()).toBe(candidate);

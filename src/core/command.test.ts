@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, fromHex, toHex } from '../base/bytes.ts';
 import { asciiBytes } from '../base/text.ts';
@@ -102,8 +102,8 @@ describe('an encoded command', () => {
     expect(swap(null)).toBe(hex(head, '01000000 05000000 6b ffffffff 62 0000'));
   });
 
-  test('round-trips at any offset, with others after it', () => {
-    fc.assert(
+  test('round-trips at any offset, with others after it', async () => {
+    await fc.assert(
       fc.property(anyCommand, fc.nat(9), (command, at) => {
         const encoded = encode(command);
         expect(encoded.length % 8).toBe(0);
@@ -129,8 +129,8 @@ describe('an encoded command', () => {
     );
   });
 
-  test('in a batch is found by walking the sizes, up to the last byte', () => {
-    fc.assert(
+  test('in a batch is found by walking the sizes, up to the last byte', async () => {
+    await fc.assert(
       fc.property(fc.array(anyCommand, { maxLength: 6 }), (commands) => {
         const bytes = concatBytes(commands.map(encode));
         const view = newCommandView();
@@ -160,8 +160,8 @@ describe('an encoded command', () => {
     }
   }
 
-  test('that was altered never throws: it is rejected, or its parts are in bounds', () => {
-    fc.assert(
+  test('that was altered never throws: it is rejected, or its parts are in bounds', async () => {
+    await fc.assert(
       fc.property(anyCommand, fc.nat(), fc.nat(255), (command, at, byte) => {
         const bytes = encode(command);
         // Half of the alterations hit the head, where lengths and flags are.
@@ -173,10 +173,10 @@ describe('an encoded command', () => {
     );
   });
 
-  test('of random bytes never throws', () => {
+  test('of random bytes never throws', async () => {
     // Favour small numbers, so that some random bytes form a valid size.
     const byte = fc.oneof(fc.nat(255), fc.constantFrom(0, 0, 0, 1, 8, 16, 24, 32));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(byte, { maxLength: 64 }), (noise) => {
         const bytes = Uint8Array.from(noise);
         const view = read(bytes);

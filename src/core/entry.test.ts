@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, putU32, toHex } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
@@ -75,8 +75,8 @@ describe('an encoded entry', () => {
     );
   });
 
-  test('round-trips at any offset, and its accessors agree with its header', () => {
-    fc.assert(
+  test('round-trips at any offset, and its accessors agree with its header', async () => {
+    await fc.assert(
       fc.property(anyHead, anyBody, fc.nat(9), (head, body, at) => {
         const entry = encodeEntry(head, body);
         const bytes = concatBytes([new Uint8Array(at).fill(0xee), entry, new Uint8Array(5)]);
@@ -142,8 +142,8 @@ describe('an encoded entry', () => {
     expect(readEntryHeader(bytes, 0, bytes.length)).toBeNull();
   });
 
-  test('with any header and a valid CRC never throws, and yields only valid fields', () => {
-    fc.assert(
+  test('with any header and a valid CRC never throws, and yields only valid fields', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 44, maxLength: 44 }), fc.nat(7), (noise, kept) => {
         const bytes = resealed((entry) => entry.set(noise.subarray(0, 44 >>> kept), kept));
         const header = readEntryHeader(bytes, 0, bytes.length);
@@ -158,8 +158,8 @@ describe('an encoded entry', () => {
     );
   });
 
-  test('of random bytes never throws and is never accepted', () => {
-    fc.assert(
+  test('of random bytes never throws and is never accepted', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(20), (noise, at) => {
         const from = Math.min(at, noise.length);
         expect(readEntryHeader(noise, from, noise.length)).toBeNull();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Term } from '../base/units.ts';
 import { LogOutline } from './log-outline.ts';
@@ -8,7 +8,7 @@ const change = fc.tuple(
   fc.oneof(fc.nat(600), fc.constantFrom(0, 256, 512)),
 );
 
-test('an outline behaves like a list of entries, across its pages', () => {
+test('an outline behaves like a list of entries, across its pages', async () => {
   const property = fc.property(fc.array(change, { maxLength: 12 }), (changes) => {
     const outline = new LogOutline();
     let stamps: number[] = [];
@@ -29,5 +29,5 @@ test('an outline behaves like a list of entries, across its pages', () => {
     expect(stamps.map((_, row) => outline.bytesIn(row, row + 1) / 2)).toEqual(stamps);
     expect(outline.memoryBytes).toBeLessThanOrEqual(16 * (stamps.length + 512));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, fromHex, toHex } from '../base/bytes.ts';
 import { nodeId, type StoreId } from '../base/units.ts';
@@ -83,8 +83,8 @@ describe('an encoded configuration', () => {
     expect(decode(encodeConfiguration(joint))).toEqual(joint);
   });
 
-  test('round-trips sorted, at any offset, and has only one encoding', () => {
-    fc.assert(
+  test('round-trips sorted, at any offset, and has only one encoding', async () => {
+    await fc.assert(
       fc.property(anyConfiguration, fc.nat(9), (before, at) => {
         const bytes = encodeConfiguration(before);
         expect(bytes.length % 8).toBe(0);
@@ -101,9 +101,9 @@ describe('an encoded configuration', () => {
     );
   });
 
-  test('that was altered or resized is rejected, or is the canonical encoding of another', () => {
+  test('that was altered or resized is rejected, or is the canonical encoding of another', async () => {
     const alteration = fc.record({ at: fc.nat(), byte: fc.nat(255), cut: fc.integer() });
-    fc.assert(
+    await fc.assert(
       fc.property(anyConfiguration, alteration, (before, { at, byte, cut }) => {
         const bytes = encodeConfiguration(before);
         bytes[at % bytes.length] = byte;
@@ -117,8 +117,8 @@ describe('an encoded configuration', () => {
     );
   });
 
-  test('of random bytes never throws', () => {
-    fc.assert(
+  test('of random bytes never throws', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (noise) => {
         const found = decode(noise);
         if (found !== null) expect(toHex(encodeConfiguration(found))).toBe(toHex(noise));

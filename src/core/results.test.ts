@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../base/bytes.ts';
 import { ResultLane } from './results.ts';
@@ -11,8 +11,8 @@ const anyRow = fc.record({
 });
 
 describe('a lane of results', () => {
-  test('returns its rows in order, for any count and length', () => {
-    fc.assert(
+  test('returns its rows in order, for any count and length', async () => {
+    await fc.assert(
       fc.property(fc.array(anyRow, { maxLength: 200 }), fc.nat(5), (rows, at) => {
         const lane = new ResultLane();
         for (const { status, revision, value } of rows) {

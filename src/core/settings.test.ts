@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, fromHex, putU32, putU64, toHex } from '../base/bytes.ts';
 import { type ClusterId, nodeId, type StoreId } from '../base/units.ts';
@@ -95,8 +95,8 @@ describe('an encoded formation', () => {
     );
   });
 
-  test('round-trips for any settings, at any offset', () => {
-    fc.assert(
+  test('round-trips for any settings, at any offset', async () => {
+    await fc.assert(
       fc.property(anySettings, fc.nat(9), (settings, at) => {
         const formation: Formation = { settings, configuration: VOTERS };
         const bytes = concatBytes([new Uint8Array(at).fill(0xee), encodeFormation(formation)]);
@@ -169,8 +169,8 @@ describe('settings', () => {
     expect(() => encodeSettings(noCluster)).toThrow('not checked');
   });
 
-  test('change only in the named fields', () => {
-    fc.assert(
+  test('change only in the named fields', async () => {
+    await fc.assert(
       fc.property(anySettings, anyChanges, (before, changes) => {
         if (checkChanges(before, changes) !== null) return;
         const after = changeSettings(before, changes);
@@ -250,8 +250,8 @@ describe('encoded changes', () => {
     );
   });
 
-  test('round-trip, sorted', () => {
-    fc.assert(
+  test('round-trip, sorted', async () => {
+    await fc.assert(
       fc.property(anyChanges, (changes) => {
         const bytes = encodeChanges(changes);
         const sorted = [...changes].sort((a, b) => SETTING_FIELD[a.name] - SETTING_FIELD[b.name]);
@@ -261,8 +261,8 @@ describe('encoded changes', () => {
     );
   });
 
-  test('that were altered are rejected, or are the canonical encoding of others', () => {
-    fc.assert(
+  test('that were altered are rejected, or are the canonical encoding of others', async () => {
+    await fc.assert(
       fc.property(anyChanges, fc.nat(), fc.nat(255), (changes, at, byte) => {
         const bytes = encodeChanges(changes);
         bytes[at % bytes.length] = byte;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { printable, readQuoted, toByteString, toBytes } from './quoting.ts';
 
@@ -35,11 +35,11 @@ describe('showing', () => {
     expect(printable(new TextEncoder().encode(text))).toBe(shown);
   });
 
-  test('unquoted output cannot move the cursor; quoted output parses to the same bytes', () => {
+  test('unquoted output cannot move the cursor; quoted output parses to the same bytes', async () => {
     const text = fc
       .array(fc.integer({ min: 0, max: 0x10_ffff }), { maxLength: 20 })
       .map((points) => new TextEncoder().encode(String.fromCodePoint(...points)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 20 }), text), (bytes) => {
         const shown = printable(bytes);
         const line = toByteString(shown);

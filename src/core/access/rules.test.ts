@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SINCE } from '../capabilities.ts';
 import { latin1Bytes } from '../commands/arguments.ts';
@@ -21,7 +21,7 @@ const RULES = [
   ...['%RW:etcd~a*', '%R:etcd~a', '-%W:etcd~a*'],
 ];
 
-test('the rules that describe a user make the same user, and so do encoded rights', () => {
+test('the rules that describe a user make the same user, and so do encoded rights', async () => {
   const decoder = new RightsDecoder();
   const property = fc.property(fc.array(fc.constantFrom(...RULES), { maxLength: 8 }), (rules) => {
     const account = newAccount();
@@ -31,7 +31,7 @@ test('the rules that describe a user make the same user, and so do encoded right
     const bytes = encodeRights(own);
     expect(decoder.decode(bytes, 0, bytes.length)?.rights).toEqual(own.isAll ? ALL_RIGHTS : own);
   });
-  fc.assert(property, { seed: 1, numRuns: 3000 });
+  await fc.assert(property, { seed: 1, numRuns: 3000 });
 });
 
 test('a grant is one name or a prefix, for reading or writing, in one database or all', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
@@ -106,7 +106,7 @@ test('a command that may hold a secret has no words', () => {
   expect(linesOf(entry)).toEqual(['ACL SETUSER', 'BACKUP END', 'FOLLOW USERS', '(unknown)']);
 });
 
-test('damaged bytes give a line of ASCII, and never an exception', () => {
+test('damaged bytes give a line of ASCII, and never an exception', async () => {
   const edits = fc.array(fc.tuple(fc.nat(MIXED.length - 1), fc.nat(255)), { maxLength: 4 });
   const property = fc.property(edits, fc.nat(3 * MIXED.length), (changes, length) => {
     const entry = MIXED.slice(0, length);
@@ -114,7 +114,7 @@ test('damaged bytes give a line of ASCII, and never an exception', () => {
     linesOf(entry);
     expect(describeEntry(entry)).toMatch(/^[ -~]{1,300}$/);
   });
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
 test('the description of a huge entry stops after its first commands', () => {

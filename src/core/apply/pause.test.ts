@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Millis } from '../../base/units.ts';
 import { type StoreEvent, timesAt } from '../engine/state.ts';
@@ -50,7 +50,7 @@ const outcome = ({ state, out }: Replica) => ({
   chain: [state.chainHigh, state.chainLow],
 });
 
-test.each([3, 4])('the budget changes no result and no state at level %d', (featureLevel) => {
+test.each([3, 4])('the budget changes no result and no state at level %d', async (featureLevel) => {
   let pauses = 0;
   const property = fc.property(plans, fc.constantFrom(1, 700, 3_000), (plan, limit) => {
     const whole = Replica.formed({ featureLevel });
@@ -75,7 +75,7 @@ test.each([3, 4])('the budget changes no result and no state at level %d', (feat
     expect(dump(sliced.state)).toEqual(dump(whole.state));
     checkWholeStore(sliced.state);
   });
-  fc.assert(property, { seed: featureLevel, numRuns: 25 });
+  await fc.assert(property, { seed: featureLevel, numRuns: 25 });
   expect(pauses).toBeGreaterThan(1_000);
 });
 

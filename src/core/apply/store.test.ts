@@ -1,6 +1,6 @@
 /** Compares the store with the reference store: every result and counter, after every entry. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TextCommand } from '../../../sim/check/reference/commands.ts';
 import { ReferenceStore } from '../../../sim/check/reference/store.ts';
@@ -77,15 +77,18 @@ function compareWithReference(log: readonly PlannedEntry[], settings: Settings):
   }
 }
 
-test.each([3, 4])('any log gives the rows and the content that level %d says', (featureLevel) => {
-  fc.assert(
-    fc.property(rows, (plan) => compareWithReference(planLog(plan), { ...TIGHT, featureLevel })),
-    { seed: featureLevel, numRuns: 50 },
-  );
-});
+test.each([3, 4])(
+  'any log gives the rows and the content that level %d says',
+  async (featureLevel) => {
+    await fc.assert(
+      fc.property(rows, (plan) => compareWithReference(planLog(plan), { ...TIGHT, featureLevel })),
+      { seed: featureLevel, numRuns: 50 },
+    );
+  },
+);
 
-test('any log gives the same under a quota that never binds and sessions that never end', () => {
-  fc.assert(
+test('any log gives the same under a quota that never binds and sessions that never end', async () => {
+  await fc.assert(
     fc.property(rows, (plan) => compareWithReference(planLog(plan), SETTINGS)),
     { seed: 2, numRuns: 30 },
   );

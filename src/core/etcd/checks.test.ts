@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { latin1 } from '../commands/arguments.ts';
 import { checkRequest, everyRange, isSerializable, isWrite } from './checks.ts';
@@ -66,7 +66,7 @@ test('rights are asked for conditions, both branches and previous values', () =>
   expect(asked).toEqual(['read c', 'write p', 'read p', 'write de', 'read r']);
 });
 
-test('a damaged request gives a request or an error, and never throws', () => {
+test('a damaged request gives a request or an error, and never throws', async () => {
   const whole = encode(
     txn([put('a', 'v'), txn([range('b', 'c')], [remove('d')])], [], ['e']).fields,
   );
@@ -77,5 +77,5 @@ test('a damaged request gives a request or an error, and never throws', () => {
     const result = checkRequest(kind, bytes);
     return 'code' in result || result.kind === kind;
   });
-  fc.assert(property, { seed: 1, numRuns: 3000 });
+  await fc.assert(property, { seed: 1, numRuns: 3000 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { bytesTag, intTag, ProtoReader, ProtoWriter } from './protobuf.ts';
@@ -13,7 +13,7 @@ test("the writer gives the bytes of protobuf's documentation", () => {
   expect(toHex(writer.copy())).toBe('1a03089601' + '08feffffffffffffffff01');
 });
 
-test('integers, ids of 64 bits and nested bytes come back whole', () => {
+test('integers, ids of 64 bits and nested bytes come back whole', async () => {
   const id = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).filter((value) => value !== 0n);
   const number = fc.maxSafeInteger().filter((value) => value !== 0);
   const property = fc.property(id, number, fc.nat(20_000), (big, small, length) => {
@@ -32,7 +32,7 @@ test('integers, ids of 64 bits and nested bytes come back whole', () => {
     expect([reader.tag(), reader.int(), reader.tag()]).toEqual([intTag(3), small, 0]);
     expect(reader.isBad).toBe(false);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test.each([

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -19,13 +19,13 @@ const statuses: fc.Arbitrary<Status> = fc.record({
 });
 
 describe('a status', () => {
-  test('round-trips', () => {
+  test('round-trips', async () => {
     const check = (status: Status): void => {
       const bytes = encodeStatus(status);
       expect(bytes.length % 8).toBe(0);
       expect(decodeStatus(bytes)).toEqual(status);
     };
-    fc.assert(fc.property(statuses, check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(statuses, check), { seed: 1, numRuns: 500 });
   });
 
   test('has these bytes', () => {
@@ -56,11 +56,14 @@ describe('a status', () => {
     expect(decodeStatus(fromHex(hex))).toBe(null);
   });
 
-  test('of random bytes never throws', () => {
+  test('of random bytes never throws', async () => {
     const check = (bytes: Uint8Array): void => {
       const status = decodeStatus(bytes);
       if (status !== null) expect(encodeStatus(status).length).toBe(bytes.length);
     };
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 160 }), check), { seed: 2, numRuns: 2000 });
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 160 }), check), {
+      seed: 2,
+      numRuns: 2000,
+    });
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromHex, putU32, toHex } from '../../base/bytes.ts';
 import {
@@ -32,14 +32,14 @@ describe('a forwarded request', () => {
     count: u32,
   });
 
-  test('round-trips', () => {
+  test('round-trips', async () => {
     const check = (request: ForwardRequest): void => {
       const head = encodeRequestHead(request);
       expect(head.length).toBe(REQUEST_HEAD_BYTES);
       expect(readRequestHead(head, 0, head.length)).toEqual(request);
       expect(readRequestHead(head, 0, head.length - 1)).toBe(null);
     };
-    fc.assert(fc.property(requests, check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(requests, check), { seed: 1, numRuns: 500 });
   });
 
   test('has these bytes', () => {
@@ -68,7 +68,7 @@ describe('a reply', () => {
     { maxLength: 6 },
   );
 
-  test('round-trips row by row', () => {
+  test('round-trips row by row', async () => {
     const check = (
       reply: Omit<ForwardReply, 'count'>,
       written: typeof rows extends fc.Arbitrary<infer R> ? R : never,
@@ -92,7 +92,7 @@ describe('a reply', () => {
       expect(cursor).toBe(bytes.length);
     };
     const heads = fc.record({ nonce: u64, term: u64, sequence: u64 });
-    fc.assert(fc.property(heads, rows, check), { seed: 2, numRuns: 300 });
+    await fc.assert(fc.property(heads, rows, check), { seed: 2, numRuns: 300 });
   });
 
   test('has these bytes', () => {
@@ -122,14 +122,17 @@ describe('a reply', () => {
     expect(readReplyRow(long, 0, long.length, newRow())).toBe(-1);
   });
 
-  test('random bytes never throw', () => {
+  test('random bytes never throw', async () => {
     const check = (bytes: Uint8Array): void => {
       readRequestHead(bytes, 0, bytes.length);
       readReplyHead(bytes, 0, bytes.length);
       let at = 0;
       for (let n = 0; n < 10 && at >= 0; n++) at = readReplyRow(bytes, at, bytes.length, newRow());
     };
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), check), { seed: 3, numRuns: 2000 });
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), check), {
+      seed: 3,
+      numRuns: 2000,
+    });
   });
 
   test('requests and replies have distinct types', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { putU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -122,8 +122,8 @@ describe('opening', () => {
     expect(bench.out.failed).toMatchObject({ code: 'DATA_DIR_FOREIGN' });
   });
 
-  test('any flipped bit is found, and the directory is not formatted', () => {
-    fc.assert(
+  test('any flipped bit is found, and the directory is not formatted', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 512 * 8 - 1 }), (bit) => {
         const bytes = whole.slice();
         bytes[bit >> 3]! ^= 1 << (bit & 7);

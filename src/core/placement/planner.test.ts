@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type GroupId, type NodeId, nodeId } from '../../base/units.ts';
 import { firstLeaders, nextHandOver } from './leaders.ts';
@@ -35,7 +35,7 @@ const loadsOf = (hosts: readonly Host[], homes: Homes) => countsOf(hosts, homes.
 const spreadOf = (counts: readonly number[]): number => Math.max(...counts) - Math.min(...counts);
 
 describe('the planner', () => {
-  test('replicas and leaders of a new cluster differ by at most one', () => {
+  test('replicas and leaders of a new cluster differ by at most one', async () => {
     const sizes = [9, 16, 5].map((max) => fc.integer({ min: 1, max }));
     const property = fc.property(fc.tuple(...sizes), ([nodes, groups, replicas]) => {
       const hosts = hostsOf(nodes!);
@@ -46,10 +46,10 @@ describe('the planner', () => {
       expect(spreadOf(loadsOf(hosts, homes))).toBeLessThanOrEqual(1);
       expect(spreadOf(countsOf(hosts, firstLeaders(homes).slice(1)))).toBeLessThanOrEqual(1);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  test('no move puts two replicas into one zone, and leaving nodes end empty', () => {
+  test('no move puts two replicas into one zone, and leaving nodes end empty', async () => {
     const numbers = [fc.integer({ min: 3, max: 8 }), fc.integer({ min: 2, max: 4 })] as const;
     const property = fc.property(
       ...numbers,
@@ -66,7 +66,7 @@ describe('the planner', () => {
         expect(homes.flat()).not.toContain(gone);
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   test('three more nodes take half of twelve groups, with no move to spare', () => {

@@ -1,6 +1,6 @@
 /** The Raft message codec, and the examples in docs/internals/formats/peer-frame.md. */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, fromHex, putU32, putU64, toHex } from '../../base/bytes.ts';
 import { newPrng, nextBelow } from '../../base/prng.ts';
@@ -91,29 +91,29 @@ const messages: fc.Arbitrary<Message> = fc.oneof(
 );
 
 describe('encoding', () => {
-  test('messages round-trip, and messageBytes gives their size', () => {
+  test('messages round-trip, and messageBytes gives their size', async () => {
     const check = (message: Message): void => {
       const bytes = bytesOf(message);
       expect(bytes.length).toBe(messageBytes(message));
       expect(bytes.length % 8).toBe(0);
       expect(decode(MESSAGE_TYPE[message.type], bytes)).toEqual(message);
     };
-    fc.assert(fc.property(messages, check), { seed: 11, numRuns: 1000 });
+    await fc.assert(fc.property(messages, check), { seed: 11, numRuns: 1000 });
   });
 
-  test('a message that is eight bytes too long or too short is rejected', () => {
+  test('a message that is eight bytes too long or too short is rejected', async () => {
     const check = (message: Message): void => {
       const bytes = bytesOf(message);
       const type = MESSAGE_TYPE[message.type];
       expect(decode(type, bytes.subarray(0, bytes.length - 8))).toBe(null);
       expect(decode(type, concatBytes([bytes, new Uint8Array(8)]))).toBe(null);
     };
-    fc.assert(fc.property(messages, check), { seed: 12, numRuns: 300 });
+    await fc.assert(fc.property(messages, check), { seed: 12, numRuns: 300 });
   });
 
-  test('100,000 random and mutated bodies never throw', () => {
+  test('100,000 random and mutated bodies never throw', async () => {
     const prng = newPrng([2024]);
-    const samples = fc.sample(messages, { seed: 13, numRuns: 200 }).map(bytesOf);
+    const samples = (await fc.sample(messages, { seed: 13, numRuns: 200 })).map(bytesOf);
     let read = 0;
     for (let n = 0; n < 100_000; n++) {
       const sample = samples[n % samples.length]!;
@@ -129,9 +129,9 @@ describe('encoding', () => {
   });
 });
 
-describe('decoded entries', () => {
+describe('decoded entries', async () => {
   const entries = [madeEntry(5, 2), madeEntry(6, 2), madeEntry(7, 3)];
-  const append = { ...fc.sample(appends, { seed: 15, numRuns: 1 })[0]!, term: term(3) };
+  const append = { ...(await fc.sample(appends, { seed: 15, numRuns: 1 }))[0]!, term: term(3) };
   const body = bytesOf({ ...append, previousIndex: 4 as LogIndex, previousTerm: term(2), entries });
 
   /** Decodes the entries from a frame that has `otherBytes` of other data after them. */
@@ -209,8 +209,8 @@ describe('the decoder rejects', () => {
     }
   });
 
-  test('numbers beyond 2^53 - 1 in any field, and unknown durabilities and types', () => {
-    const reply = fc.sample(messages, { seed: 14, numRuns: 100 });
+  test('numbers beyond 2^53 - 1 in any field, and unknown durabilities and types', async () => {
+    const reply = await fc.sample(messages, { seed: 14, numRuns: 100 });
     for (const type of ['pre-vote', 'vote', 'append-reply', 'timeout-now'] as const) {
       const message = reply.find((candidate) => candidate.type === type)!;
       const bytes = bytesOf(message);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { groupId, logIndex, term, ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
 import { ENTRY_KIND, encodeEntry, entryStamp, entryTerm, isControlEntry } from '../entry.ts';
@@ -23,7 +23,7 @@ const anyChange = fc.tuple(
 const bytesOf = (entries: Uint8Array[]): number =>
   entries.reduce((sum, { length }) => sum + length, 0);
 
-test('unloading changes nothing that the log says about its entries', () => {
+test('unloading changes nothing that the log says about its entries', async () => {
   const check = fc.property(fc.array(anyChange, { minLength: 8, maxLength: 16 }), (changes) => {
     const log = newLog(ZERO_INDEX, ZERO_TERM);
     const all: Uint8Array[] = [];
@@ -63,5 +63,5 @@ test('unloading changes nothing that the log says about its entries', () => {
     );
     expect(controlEntriesAfter(log, log.baseIndex)).toEqual(held.filter(isControlEntry));
   });
-  fc.assert(check, { seed: 1, numRuns: 100 });
+  await fc.assert(check, { seed: 1, numRuns: 100 });
 });

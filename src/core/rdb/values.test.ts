@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { framed, partsOf, payloadOf } from '../../../sim/check/reference/payloads.ts';
 import { SAMPLES } from '../../../sim/workloads/draws/calls/samples.ts';
@@ -107,7 +107,7 @@ describe('what real servers have written', () => {
       const { type, read } = readerOf(payload[0]!, payload.at(-10)!)!;
       const texts: string[] = [type];
       const job = read(input, (part) => void texts.push(textOf(part)));
-      for (let at = 1; job.next().done !== true; ) {
+      for (let at = 1; job.next().done !== true;) {
         if (input.isStarved) input.feed(payload.subarray(at, ++at));
       }
       expect([texts.join(' '), input.offset]).toEqual([shown(payload), payload.length - 11]);
@@ -193,14 +193,14 @@ test('a short string has the same payload as in Redis', () => {
   expect(payloadOf({ type: 'string', value: latin1Bytes('-300') })).toEqual(SAMPLES.integer);
 });
 
-test('what is compressed expands to the same bytes', () => {
+test('what is compressed expands to the same bytes', async () => {
   const run = fc.tuple(fc.uint8Array({ maxLength: 80 }), fc.constantFrom(1, 2, 9, 1000));
   const property = fc.property(fc.array(run, { maxLength: 8 }), (runs) => {
     const text = runs.map(([bytes, times]) => latin1(bytes).repeat(times)).join('');
     const packed = complete(compress(latin1Bytes(text), UNMETERED));
     return latin1(complete(expand(packed, text.length, UNMETERED))) === text;
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('a long string is compressed and expanded a piece at a time', () => {

@@ -1,6 +1,6 @@
 /** The file header and the messages: documented examples, round trips and invalid input. */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, fromHex, putU32, putU64, toHex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -94,8 +94,8 @@ const answer: fc.Arbitrary<Answer> = fc.record({
 });
 
 describe('messages', () => {
-  test('survive a round trip', () => {
-    fc.assert(
+  test('survive a round trip', async () => {
+    await fc.assert(
       fc.property(chunk, answer, (sent, replied) => {
         const body = bodyOf(encodeChunk(sent));
         expect(body.length % 8).toBe(0);
@@ -106,9 +106,9 @@ describe('messages', () => {
     );
   });
 
-  test('arbitrary bytes decode or are refused, and never throw', () => {
+  test('arbitrary bytes decode or are refused, and never throw', async () => {
     const whole = bodyOf(encodeChunk(CHUNK));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), fc.nat(whole.length), (noise, at) => {
         for (const body of [noise, spliced(whole, at, noise)]) {
           const found = decodeChunk(body);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { MemberState, Update } from './state.ts';
 import { claim, configOf, newLone, runAlone, say, startedLone, stateOf } from './testing/member.ts';
@@ -49,12 +49,12 @@ describe('the merge table (S08)', () => {
     ]);
   });
 
-  test('the order in which claims arrive, and how often, makes no difference', () => {
+  test('the order in which claims arrive, and how often, makes no difference', async () => {
     const claims = fc.array(
       fc.record({ state: fc.constantFrom(...STATES), incarnation: fc.integer({ min: 1, max: 4 }) }),
       { minLength: 1, maxLength: 6 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(claims, fc.array(fc.nat(5), { maxLength: 8 }), (said, again) => {
         const updates = said.map(({ state, incarnation }) => claim(2, state, incarnation));
         const repeated = [...updates].reverse();

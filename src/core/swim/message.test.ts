@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromHex, putU32, toHex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -41,8 +41,8 @@ const message: fc.Arbitrary<Message> = fc.record({
 });
 
 describe('the codec', () => {
-  test('any message round-trips, and its size is a multiple of eight', () => {
-    fc.assert(
+  test('any message round-trips, and its size is a multiple of eight', async () => {
+    await fc.assert(
       fc.property(message, (sent) => {
         const bytes = encodeMessage(sent);
         expect(bytes.length % 8).toBe(0);

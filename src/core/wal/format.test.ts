@@ -1,5 +1,5 @@
 /** The bytes of the log. testdata/flush.txt is what docs/internals/formats/wal.md explains. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, fromHex } from '../../base/bytes.ts';
 import type { StoreId } from '../../base/units.ts';
@@ -114,8 +114,8 @@ test('an entry with a damaged body can still be identified', () => {
   expect(found).toMatchObject({ intact: false, record: { group: 3, index: 8, term: 2 } });
 });
 
-test('garbage is never a header, a record or an exception', () => {
-  fc.assert(
+test('garbage is never a header, a record or an exception', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 0, maxLength: 300 }), (bytes) => {
       expect(readFlushHeader(bytes, 0, STORE_BYTES, 5)).toBe(null);
       expect(salvageRecords(bytes, 0, bytes.length, segmentSalt(STORE, 5))).toEqual([]);

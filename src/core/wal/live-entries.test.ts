@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { getU32 } from '../../base/bytes.ts';
 import { logIndex, ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
@@ -17,7 +17,7 @@ const anyChange = fc.record({
   segment: fc.nat(1),
 });
 
-test.each([1, 2 ** 40 - 300])('entries from index %d on behave like a map', (base) => {
+test.each([1, 2 ** 40 - 300])('entries from index %d on behave like a map', async (base) => {
   const check = fc.property(fc.array(anyChange, { maxLength: 8 }), (changes) => {
     const segments = [newSegment(1, 'a', 0), newSegment(2, 'b', 0)];
     const entries = new LiveEntries();
@@ -46,5 +46,5 @@ test.each([1, 2 ** 40 - 300])('entries from index %d on behave like a map', (bas
       expect(segment.liveBytes).toBe(live.reduce((sum, { recordBytes }) => sum + recordBytes, 0));
     }
   });
-  fc.assert(check, { seed: 1, numRuns: 50 });
+  await fc.assert(check, { seed: 1, numRuns: 50 });
 });

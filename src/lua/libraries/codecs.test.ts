@@ -1,5 +1,5 @@
 /** Properties of `cjson`, `cmsgpack` and `struct`. test/system/redis compares them with Redis. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { SCRIPT_OUTCOME } from '../../core/commands/script-engine.ts';
@@ -44,9 +44,9 @@ const DEPTH_OF = 'local function depth(t) return type(t) == "table" and 1 + dept
 const NESTED = 'local t = 1 for i = 1, ARGV[1] do t = {t} end';
 
 describe('cjson', () => {
-  test("keeps a document, and agrees with JavaScript's JSON", () => {
+  test("keeps a document, and agrees with JavaScript's JSON", async () => {
     const script = 'return cjson.encode(cjson.decode(ARGV[1]))';
-    fc.assert(
+    await fc.assert(
       fc.property(json, (input) => {
         expect(parse(textOf(script, input))).toEqual(parse(input));
       }),
@@ -54,10 +54,10 @@ describe('cjson', () => {
     );
   });
 
-  test('keeps any bytes, and reads every escape', () => {
+  test('keeps any bytes, and reads every escape', async () => {
     const escaped = (plain: string): string =>
       plain.replace(/[\s\S]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, text, (raw, plain) => {
         expect(textOf('return cjson.decode(cjson.encode(ARGV[1]))', raw)).toBe(raw);
         expect(textOf('return cjson.decode(ARGV[1])', `"${escaped(plain)}"`)).toBe(utf8(plain));
@@ -66,7 +66,7 @@ describe('cjson', () => {
     );
   });
 
-  test("writes numbers as C's printf does, also ties", () => {
+  test("writes numbers as C's printf does, also ties", async () => {
     const script = `local n = tonumber(ARGV[1]) cjson.encode_number_precision(ARGV[2])
       return cjson.encode(n) .. ' ' .. n .. '|' .. ('%.' .. ARGV[2] .. 'g %.14g'):format(n, n)`;
     const ties = fc.maxSafeInteger().map((whole) => (whole % 1e15) / 8);
@@ -75,7 +75,7 @@ describe('cjson', () => {
       ties,
       fc.nat(400).map((n) => n / 16),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, fc.integer({ min: 1, max: 14 }), (value, precision) => {
         const [ours, theirs] = textOf(script, `${value}`, `${precision}`).split('|');
         expect(ours).toBe(theirs);
@@ -84,12 +84,12 @@ describe('cjson', () => {
     );
   });
 
-  test('nests as deep as its options say', () => {
+  test('nests as deep as its options say', async () => {
     const script = `cjson.encode_max_depth(ARGV[2]) cjson.decode_max_depth(ARGV[2]) ${NESTED}
       local text = ('['):rep(ARGV[1]) .. (']'):rep(ARGV[1])
       return tostring(pcall(cjson.encode, t)) .. tostring(pcall(cjson.decode, text))`;
     const limits = fc.oneof(fc.constant(1000), fc.integer({ min: 2, max: 1000 }));
-    fc.assert(
+    await fc.assert(
       fc.property(limits, fc.integer({ min: -1, max: 1 }), (limit, beyond) => {
         expect(textOf(script, `${limit + beyond}`, `${limit}`)).toBe(`${beyond <= 0}`.repeat(2));
       }),
@@ -97,9 +97,9 @@ describe('cjson', () => {
     );
   });
 
-  test('reads damaged input or says where it is bad', () => {
+  test('reads damaged input or says where it is bad', async () => {
     const script = 'local ok, e = pcall(cjson.decode, ARGV[1]) return ok and "ok" or e';
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(bytes, damaged(json)), (input) => {
         const answer = textOf(script, input);
         expect(answer).toMatch(/^(ok|Expected .* at character \d+|JSON parser does not .*)$/);
@@ -115,9 +115,9 @@ describe('cjson', () => {
 describe('cmsgpack', () => {
   const PACK = 'return cmsgpack.pack(cjson.decode(ARGV[1]))';
 
-  test('keeps a document', () => {
+  test('keeps a document', async () => {
     const script = 'return cjson.encode(cmsgpack.unpack(ARGV[1]))';
-    fc.assert(
+    await fc.assert(
       fc.property(json, (input) => {
         expect(parse(textOf(script, textOf(PACK, input)))).toEqual(parse(input));
       }),
@@ -125,13 +125,13 @@ describe('cmsgpack', () => {
     );
   });
 
-  test('keeps all digits of a number, and any bytes', () => {
+  test('keeps all digits of a number, and any bytes', async () => {
     const script = `local n, s = cmsgpack.unpack(cmsgpack.pack(tonumber(ARGV[1]), ARGV[2]))
       return tostring(n == tonumber(ARGV[1]) and s == ARGV[2])`;
     const borders = fc
       .tuple(fc.nat(64), fc.integer({ min: -1, max: 1 }), fc.constantFrom(1, -1))
       .map(([bits, near, sign]) => sign * 2 ** bits + near);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(finite, borders), bytes, (value, raw) => {
         expect(textOf(script, `${value}`, raw)).toBe('true');
       }),
@@ -149,10 +149,10 @@ describe('cmsgpack', () => {
     expect(Buffer.from(textOf(PACK, input), 'latin1').toString('hex')).toBe(hex);
   });
 
-  test('packs 16 levels, and unpacks more', () => {
+  test('packs 16 levels, and unpacks more', async () => {
     const script = `${DEPTH_OF} ${NESTED} local deep = ('\\145'):rep(ARGV[1]) .. '\\1'
       return depth(cmsgpack.unpack(cmsgpack.pack(t))) .. ' ' .. depth(cmsgpack.unpack(deep))`;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.nat(20), fc.nat(1000)), (levels) => {
         expect(textOf(script, `${levels}`)).toBe(`${Math.min(16, levels)} ${levels}`);
       }),
@@ -160,9 +160,9 @@ describe('cmsgpack', () => {
     );
   });
 
-  test('reads damaged input or says that it is bad', () => {
+  test('reads damaged input or says that it is bad', async () => {
     const script = 'local ok, e = pcall(cmsgpack.unpack, ARGV[1]) return ok and "ok" or e';
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(bytes, damaged(json.map((input) => textOf(PACK, input)))), (input) => {
         expect(textOf(script, input)).toMatch(/^(ok|Missing bytes|Bad data format|table index is)/);
       }),
@@ -189,7 +189,7 @@ describe('struct', () => {
     fc.array(field, { minLength: 1, maxLength: 8 }),
   );
 
-  test('keeps the values of any format, and notices a missing byte', () => {
+  test('keeps the values of any format, and notices a missing byte', async () => {
     const script = `local format = table.remove(ARGV, 1)
       local packed = struct.pack(format, unpack(ARGV))
       local back = {struct.unpack(format, packed)}
@@ -197,7 +197,7 @@ describe('struct', () => {
       assert(back[#ARGV + 1] == #packed + 1)
       assert(format:find('s') or struct.size(format) == #packed)
       return select(2, pcall(struct.unpack, format, packed:sub(1, -2)))`;
-    fc.assert(
+    await fc.assert(
       fc.property(record, ([head, fields]) => {
         const format = head + fields.map(([letters]) => letters).join('');
         const error = textOf(script, format, ...fields.map(([, value]) => value));
@@ -207,14 +207,14 @@ describe('struct', () => {
     );
   });
 
-  test('never reads beyond its data, whatever the format', () => {
+  test('never reads beyond its data, whatever the format', async () => {
     const script = `local r = {struct.unpack(ARGV[1], ARGV[2], ARGV[3])} return r[#r] - #ARGV[2] - 1`;
     const formats = fc.string({
       unit: fc.constantFrom(...'bBhlLiIcc00139sxfd<>!z'),
       minLength: 1,
       maxLength: 6,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(formats, bytes, fc.integer({ min: -2, max: 9 }), (format, raw, offset) => {
         const { outcome, reply } = evaluate(script, { args: [format, raw, `${offset}`] });
         expect(reply).toMatch(

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect, constants, type Settings } from 'node:http2';
 import { Duplex } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Search } from '../../../sim/cli/testing/search.ts';
 import { GRPC } from '../../core/etcd/errors.ts';
@@ -24,7 +24,7 @@ function open(bench: HttpBench, cuts: readonly number[] = [65_536], settings: Se
   const pipe: Duplex = new Duplex({
     read() {},
     write(chunk: Buffer, _, done) {
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         const size = cuts[next++ % cuts.length]!;
         bench.write(socket, chunk.subarray(at, at + size));
         at += size;

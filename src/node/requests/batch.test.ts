@@ -1,5 +1,5 @@
 /** A batch copies its commands late, with one copy for each contiguous run. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { addOrigin, ORIGIN_BYTES, readOrigins } from '../../core/forward/origins.ts';
@@ -42,8 +42,8 @@ test('an entry that has no space for its origins says so', () => {
 });
 
 describe('a batch builder', () => {
-  test('holds the commands in order, wherever they came from', () => {
-    fc.assert(
+  test('holds the commands in order, wherever they came from', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyPiece, { minLength: 1, maxLength: 80 }),
         fc.boolean(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Budget } from '../../core/budget/budget.ts';
 import { Search, type Searched } from './search.ts';
@@ -39,7 +39,7 @@ function setUp(history: readonly (readonly number[])[]) {
   return { search, add, step: () => search.step(searched, new Budget(4000)) };
 }
 
-test('trails lead each watcher to all its changes, while others come and go', () => {
+test('trails lead each watcher to all its changes, while others come and go', async () => {
   const histories = fc.array(fc.array(fc.nat(3)), { minLength: 40 });
   const arrivals = fc.array(fc.tuple(fc.nat(4), fc.nat(39), fc.boolean()));
   const property = fc.property(histories, arrivals, (history, arrived) => {
@@ -58,7 +58,7 @@ test('trails lead each watcher to all its changes, while others come and go', ()
       expect(seen).toEqual(wanted);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a watcher waits for at most two passes, also while others keep coming', () => {

@@ -1,5 +1,5 @@
 import net from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { concatBytes } from '../../base/bytes.ts';
 import { nodeId } from '../../base/units.ts';
@@ -52,8 +52,8 @@ describe('a greeting', () => {
     expect(readGreeting(Uint8Array.of(71, 69, 84))).toEqual({ kind: 'client' });
   });
 
-  test('is decided within its bound, whatever comes', () => {
-    fc.assert(
+  test('is decided within its bound, whatever comes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.nat(16), (noise, kept) => {
         const bytes = new Uint8Array(GREETING_BYTES_MAX).fill(0xff);
         bytes.set(noise);
@@ -66,11 +66,11 @@ describe('a greeting', () => {
 });
 
 describe('frames', () => {
-  test('come out whole however their bytes were cut', () => {
+  test('come out whole however their bytes were cut', async () => {
     const frames = [frame(0), frame(1_000), frame(8), frame(70_000), frame(3)];
     const bytes = concatBytes(frames);
     const cuts = fc.array(fc.nat(bytes.length), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(cuts, (given) => {
         const taken: Uint8Array[] = [];
         const cutter = new FrameCutter((one) => taken.push(one));

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import { dialectOf } from './detect.ts';
@@ -16,7 +16,7 @@ const STREAMS = [Buffer.concat(FRAMES), encodeCommands(LINES.map((line) => line.
 function requestsIn(bytes: Uint8Array, pieceBytes: number): Request[] {
   const requests: Request[] = [];
   let dialect: Dialect | null = null;
-  for (let [from, to] = [0, 0]; to < bytes.length; ) {
+  for (let [from, to] = [0, 0]; to < bytes.length;) {
     to = Math.min(bytes.length, to + pieceBytes);
     dialect ??= dialectOf(bytes.subarray(0, to));
     while (from < to) {
@@ -32,10 +32,10 @@ function requestsIn(bytes: Uint8Array, pieceBytes: number): Request[] {
 const textsOf = (requests: readonly Request[]) =>
   requests.flatMap(({ command, control }) => command?.text ?? control?.words ?? []);
 
-test('damaged requests pass unchanged, and their texts do not depend on the pieces', () => {
+test('damaged requests pass unchanged, and their texts do not depend on the pieces', async () => {
   expect(textsOf(requestsIn(STREAMS[0]!, 1)).length).toBeGreaterThan(10);
   const damage = fc.array(fc.tuple(fc.nat(), fc.constantFrom(0, 1, 0x7f, 0xff)), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...STREAMS), damage, (stream, changes) => {
       const bytes = Uint8Array.from(stream);
       for (const [at, byte] of changes) bytes[at % bytes.length] = byte;

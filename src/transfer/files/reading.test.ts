@@ -1,7 +1,7 @@
 /** Files as people and programs save them. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { folderOfAll } from '../../runtime/testing/folders.ts';
 import { guarded, unguarded } from './cells.ts';
@@ -98,10 +98,10 @@ test.each([
   expect(guarded(text)).toBe(`'${text}`);
 });
 
-test('plain text gets none, and any text reads back unchanged', () => {
+test('plain text gets none, and any text reads back unchanged', async () => {
   for (const text of ['user:1', 'Zürich', '{"a":1}', '42']) expect(guarded(text)).toBe(text);
   const texts = fc.string({ unit: fc.constantFrom("'", '=', '0', '7', 'a', ' ', 'TRUE') });
-  fc.assert(fc.property(texts, (text) => unguarded(guarded(text)) === text));
+  await fc.assert(fc.property(texts, (text) => unguarded(guarded(text)) === text));
 });
 
 test('JSON as people write it: any letter case, numbers with all digits, objects', async () => {

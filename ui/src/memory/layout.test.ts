@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Rectangle, squarify } from './layout.ts';
 
@@ -8,9 +8,9 @@ const overlap = (a: Rectangle, b: Rectangle): number =>
   Math.max(0, Math.min(a.x + a.width, b.x + b.width) - Math.max(a.x, b.x)) *
   Math.max(0, Math.min(a.y + a.height, b.y + b.height) - Math.max(a.y, b.y));
 
-test('each size gets its share of the space, and no two overlap', () => {
+test('each size gets its share of the space, and no two overlap', async () => {
   const lists = fc.array(fc.integer({ min: 1, max: 1e6 }), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, (sizes) => {
       const total = sizes.reduce((sum, size) => sum + size);
       const placed = squarify(sizes, SPACE);

@@ -1,6 +1,6 @@
 /** A snapshot captures the state at one index while apply continues, and restores all of it. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, putU32 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
@@ -45,8 +45,8 @@ function entriesOf(plan: readonly PlanRow[], settings: Settings): Uint8Array[] {
 }
 
 describe('a snapshot begun at any point, sliced between the entries that follow', () => {
-  test('restores exactly the state at its start, and then behaves like the original', () => {
-    fc.assert(
+  test('restores exactly the state at its start, and then behaves like the original', async () => {
+    await fc.assert(
       fc.property(rows, fc.nat(99), fc.integer({ min: 40, max: 900 }), (plan, where, slice) => {
         const entries = entriesOf(plan, TIGHT);
         const begin = where % (entries.length + 1);
@@ -309,7 +309,7 @@ test('records of any shape survive: empty, large, with and without deadline', ()
 
 function blocksOf(bytes: Uint8Array): Uint8Array[] {
   const blocks: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = 32 + new DataView(bytes.buffer, bytes.byteOffset + at).getUint32(16, true);
     blocks.push(bytes.subarray(at, at + size));
     at += size;

@@ -1,5 +1,5 @@
 /** Robin Hood order, probe sequences and iteration, with normal and adversarial hashes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crc32c } from '../../../base/crc32c.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -91,10 +91,10 @@ const HASHES: readonly [string, () => KeyHash][] = [
   ['a chosen hash with full collisions', () => new AimedHash()],
 ];
 
-test.each(HASHES)('with %s a table matches a set, ordered by hash and key', (_, hash) => {
+test.each(HASHES)('with %s a table matches a set, ordered by hash and key', async (_, hash) => {
   const key = fc.tuple(fc.nat(15), fc.nat(9)).map(([aim, n]) => String.fromCharCode(aim) + n);
   const steps = fc.array(fc.tuple(fc.boolean(), key), { maxLength: 300, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (changes) => {
       const tabled = new Tabled(hash());
       const model = new Set<string>();

@@ -1,6 +1,6 @@
 /** Compares edits of large values with a store that is given each whole value. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, equalBytes } from '../../../base/bytes.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -101,7 +101,7 @@ function changesOf({ state }: Replica): string[] {
   return Array.from({ length: lane.count }, (_, n) => row(n).join(' '));
 }
 
-test('edits in slices, beside a snapshot, give the store that whole values give', () => {
+test('edits in slices, beside a snapshot, give the store that whole values give', async () => {
   const transactions = fc.array(fc.array(steps, { minLength: 1, maxLength: 8 }), { maxLength: 8 });
   const property = fc.property(transactions, fc.nat(3), (list, snapshotAt) => {
     const [edited, plain] = [filled(), filled()];
@@ -129,7 +129,7 @@ test('edits in slices, beside a snapshot, give the store that whole values give'
     // A load compares the records with the digest at the start of the snapshot.
     if (slices.length > 0) expect(new Replica().load(concatBytes(slices)).failed).toBeNull();
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 test('an abandoned commit frees the records that it took', () => {

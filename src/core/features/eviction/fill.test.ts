@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Replica } from '../../apply/testing/fixture.ts';
 import { reply } from '../../apply/testing/fixture-words.ts';
@@ -60,7 +60,7 @@ test('the figure follows writes after a rest, and settings at once', () => {
 
 test.each(['maxmemory-prefixes c:', 'maxmemory-databases 0', 'maxmemory-policy volatile-lru'])(
   'under %s, a metering census follows all writes, also while it walks',
-  (scope) => {
+  async (scope) => {
     const writes = [
       ...['SET _ v', `SET _ ${VALUE} EX 100`, 'DEL _', 'HSET _ f v', `HSET _ g ${VALUE}`],
       ...['HDEL _ g', 'RPUSH _ v', 'LPOP _', 'APPEND _ v', 'EXPIRE _ 100', 'PERSIST _'],
@@ -84,7 +84,7 @@ test.each(['maxmemory-prefixes c:', 'maxmemory-databases 0', 'maxmemory-policy v
       counted(copy);
       expect(census.meteredBytes).toBe(evictionOf(copy.state)!.census.evictableBytes);
     });
-    fc.assert(property, { numRuns: 20 });
+    await fc.assert(property, { numRuns: 20 });
   },
 );
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ERROR_CODES, errorRow } from '../../../base/errors.ts';
 import { millis } from '../../../base/units.ts';
@@ -83,7 +83,7 @@ const PIECE = fc.oneof(
   { weight: 1, arbitrary: NOISE },
 );
 
-test('any stream gives valid requests, and the same rows wherever it is cut', () => {
+test('any stream gives valid requests, and the same rows wherever it is cut', async () => {
   const property = fc.property(fc.array(PIECE, { maxLength: 20 }), fc.nat(), (pieces, place) => {
     const text = pieces.join('');
     const whole = rowsOf(text);
@@ -91,7 +91,7 @@ test('any stream gives valid requests, and the same rows wherever it is cut', ()
     expect(rowsOf(text.slice(0, cut), text.slice(cut))).toEqual(whole);
     expect(rowsOf(...text)).toEqual(whole);
   });
-  fc.assert(property, { numRuns: 500, seed: 1 });
+  await fc.assert(property, { numRuns: 500, seed: 1 });
 });
 
 test('single commands without options become the plain requests', () => {

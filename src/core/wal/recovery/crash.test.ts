@@ -1,5 +1,5 @@
 /** The log recovers a prefix, no matter which unsynced sectors and names survive a crash. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
 import { nextChance } from '../../../base/testing/chance.ts';
@@ -59,8 +59,8 @@ function reopenWithCrashes(bench: Bench, prng: Prng): void {
 }
 
 describe('random scripts', () => {
-  test('recovers every record reported durable, and none that was not appended', () => {
-    fc.assert(
+  test('recovers every record reported durable, and none that was not appended', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const prng = newPrng([seed, 1, 2, 3]);
         const bench = randomBench(prng);
@@ -76,8 +76,8 @@ describe('random scripts', () => {
     );
   });
 
-  test('recovery is idempotent: a second one finds the same', () => {
-    fc.assert(
+  test('recovery is idempotent: a second one finds the same', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const prng = newPrng([seed, 5, 5, 5]);
         const bench = randomBench(prng);

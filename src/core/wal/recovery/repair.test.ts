@@ -1,5 +1,5 @@
 /** A damaged log is repaired with entries from peers, or reports that it cannot be. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
 import {
@@ -86,9 +86,9 @@ function rotSomewhere(bench: Bench, prng: Prng): void {
 }
 
 describe('random damage in an idle log', () => {
-  test('is harmless or reported, and a repair restores everything even if interrupted', () => {
+  test('is harmless or reported, and a repair restores everything even if interrupted', async () => {
     const verdicts = { harmless: 0, repaired: 0, lost: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const prng = newPrng([seed, 4, 4, 4]);
         const bench = benchWithHistory(prng);

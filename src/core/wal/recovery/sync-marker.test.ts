@@ -1,5 +1,5 @@
 /** Damage that one start has found is found by every later one, until it is repaired. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { newPrng, nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
 import { nextChance } from '../../../base/testing/chance.ts';
@@ -105,9 +105,9 @@ function isWhole(bench: Bench, found: string): boolean {
   return false;
 }
 
-test('damage before a torn tail survives interrupted starts, and is repaired', () => {
+test('damage before a torn tail survives interrupted starts, and is repaired', async () => {
   const verdicts = { harmless: 0, repaired: 0, lost: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), (seed) => {
       const prng = newPrng([seed, 4, 9, 4]);
       const bench = faultyBench(prng);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeUtf8 } from '../../../../base/text.ts';
 import { snowball } from '../../../../stemmers/snowball.ts';
@@ -112,20 +112,20 @@ const PARTS = [
   '\u3000',
 ];
 
-test('any text finds itself, as a parameter and as a phrase', () => {
+test('any text finds itself, as a parameter and as a phrase', async () => {
   const session = indexOf({}, 'STOPWORDS 0 ');
   const findsItself = (text: string): void => {
     session.run(['HSET', 'a', 't', bytesOf(`天 ${text} z`)]);
     expect(found(session, '$q z', `PARAMS 2 q ${text}`)).toBe('a');
     expect(found(session, `"天 ${text} z"`)).toBe('a');
   };
-  fc.assert(fc.property(textOf(PARTS), findsItself), { seed: 1, numRuns: 500 });
+  await fc.assert(fc.property(textOf(PARTS), findsItself), { seed: 1, numRuns: 500 });
 });
 
-test('any query gives keys or an error', () => {
+test('any query gives keys or an error', async () => {
   const syntax = [...'\\*%@:|"\'( )', "w'", '@t:', 'the'];
   const answers = (query: string) => /^(?:-|[a-h]*$)/.test(found(PEOPLE, query));
-  fc.assert(fc.property(textOf([...PARTS, ...syntax]), answers), { seed: 1, numRuns: 1000 });
+  await fc.assert(fc.property(textOf([...PARTS, ...syntax]), answers), { seed: 1, numRuns: 1000 });
 });
 
 test('a slop counts the characters between two terms', () => {

@@ -7,8 +7,14 @@
 # Debian drops old package versions, so they are not pinned.
 # hadolint global ignore=DL3008,DL3063
 
+FROM mambaorg/micromamba:2 AS micromamba
+
 FROM node:26-trixie-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends cmake g++ make
+# Debian's GCC and CMake are too old, so they come from conda-forge.
+COPY --from=micromamba /bin/micromamba /usr/local/bin/micromamba
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates make \
+  && micromamba create -y -p /opt/toolchain --override-channels -c conda-forge gxx=16 cmake=4.4
+ENV PATH=/usr/local/bin:/usr/bin:/bin:/opt/toolchain/bin
 WORKDIR /src
 COPY . .
 RUN scripts/release.sh --host && mkdir /empty

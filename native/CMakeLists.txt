@@ -11,8 +11,18 @@
 # | APEX_FUZZ | the fuzz targets too; needs clang |
 # | APEX_ADDON=OFF | the libraries and their tests only: needs no Node headers |
 # | CMAKE_UNITY_BUILD=OFF | each file is compiled alone, as an editor or clang-tidy needs it |
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 4.4)
 project(apex_native LANGUAGES CXX)
+
+# A release builds the other processor's helper with Debian's cross compiler, which is older.
+set(APEX_OLDEST_GNU 16)
+set(APEX_OLDEST_Clang 22)
+if(NOT CMAKE_CROSSCOMPILING
+   AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${APEX_OLDEST_${CMAKE_CXX_COMPILER_ID}}")
+  message(FATAL_ERROR "The native helper needs GCC ${APEX_OLDEST_GNU} or Clang ${APEX_OLDEST_Clang}, "
+                      "but ${CMAKE_CXX_COMPILER} is version ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "Remove ${CMAKE_BINARY_DIR}, and name a newer compiler in CXX.")
+endif()
 
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
@@ -29,9 +39,11 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 # A static library does not wait for the libraries that it uses, so all compile at the same time.
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# There are no modules, and a search for them would turn off the unity build under Ninja.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
@@ -63,7 +75,7 @@ if(APEX_SANITIZE AND NOT APEX_ADDON)
 endif()
 if(APEX_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-    message(FATAL_ERROR "APEX_FUZZ needs clang: -DCMAKE_CXX_COMPILER=clang++")
+    message(FATAL_ERROR "APEX_FUZZ needs clang: -DCMAKE_CXX_COMPILER=clang++-22")
   endif()
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()

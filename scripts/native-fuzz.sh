@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# native-fuzz.sh [SECONDS]: runs each fuzz target of the native helper for that long. Needs clang.
+# native-fuzz.sh [SECONDS]: runs each fuzz target of the native helper for that long. Needs clang 22.
 # Without SECONDS, the targets share APEX_TEST_SECONDS, or each gets a minute.
 # New inputs, and those that crash a target, stay in native/build/fuzz.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../native"
-command -v clang++ >/dev/null || { echo 'native-fuzz.sh: clang++ is not installed' >&2; exit 1; }
+command -v clang++-22 >/dev/null || { echo 'native-fuzz.sh: clang++-22 is not installed' >&2; exit 1; }
 
-cmake -S . -B build/fuzz -DCMAKE_CXX_COMPILER=clang++ -DAPEX_FUZZ=ON -DAPEX_SANITIZE=address \
+cmake -S . -B build/fuzz -DCMAKE_CXX_COMPILER=clang++-22 -DAPEX_FUZZ=ON -DAPEX_SANITIZE=address \
   -DAPEX_ADDON=OFF -DAPEX_TESTS=OFF
 cmake --build build/fuzz --parallel 2
 cd build/fuzz

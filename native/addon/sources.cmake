@@ -1,24 +1,18 @@
-# Only the addon depends on Node. The headers come from the npm package `node`, or from the
-# installation of any `node` on the PATH: a second `npm install` removes the package's headers.
-# Nothing is downloaded.
-set(APEX_ROOT ${CMAKE_CURRENT_SOURCE_DIR}/..)
-file(GLOB APEX_NODE_PACKAGES
-     ${APEX_ROOT}/node_modules/node/node_modules/node-*/include/node
-     ${APEX_ROOT}/node_modules/node-*/include/node)
+# Only the addon depends on Node. The headers come from the first `node` on the PATH whose
+# installation has them, unless APEX_NODE_HEADERS names a folder that does. Nothing is downloaded.
 string(REPLACE ":" ";" APEX_PATH "$ENV{PATH}")
 foreach(folder IN LISTS APEX_PATH)
-  if(EXISTS "${folder}/node")
+  if(NOT EXISTS "${APEX_NODE_HEADERS}/node_api.h" AND EXISTS "${folder}/node")
     execute_process(COMMAND "${folder}/node" -p "path.resolve(process.execPath,'../../include/node')"
-                    OUTPUT_VARIABLE beside OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-    list(APPEND APEX_NODE_BESIDE ${beside})
+                    OUTPUT_VARIABLE APEX_NODE_HEADERS OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
   endif()
 endforeach()
-find_path(APEX_NODE_HEADERS NAMES node_api.h
-          HINTS ${APEX_NODE_PACKAGES} ${APEX_NODE_BESIDE} NO_DEFAULT_PATH)
-if(NOT APEX_NODE_HEADERS OR NOT EXISTS ${APEX_NODE_HEADERS}/uv.h)
-  message(FATAL_ERROR "no headers of Node (node_api.h, uv.h): run `npm ci`, "
-                      "or say -DAPEX_NODE_HEADERS=FOLDER, or -DAPEX_ADDON=OFF")
+if(NOT EXISTS "${APEX_NODE_HEADERS}/node_api.h" OR NOT EXISTS "${APEX_NODE_HEADERS}/uv.h")
+  message(FATAL_ERROR "Node's headers node_api.h and uv.h are missing. Install them beside Node, "
+                      "or pass -DAPEX_NODE_HEADERS=FOLDER or -DAPEX_ADDON=OFF.")
 endif()
+# When that Node is uninstalled, the next build looks for the headers again.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${APEX_NODE_HEADERS}/node_api.h)
 
 # The bindings are a target of their own, so that they compile while the libraries do.
 add_library(apex_bindings OBJECT addon/addon.cc addon/base.cc addon/bits.cc addon/disk.cc

@@ -197,7 +197,7 @@ TEST("a durable write does not wait for the zeros of other files") {
   CHECK_EQUAL(user.await(durable)->outcome.error, 0);
   // Two of the six may run beside it; the last is not even begun.
   const auto& order = user.order();
-  CHECK(std::find(order.begin(), order.end(), zeros.back()) == order.end());
+  CHECK(!std::ranges::contains(order, zeros.back()));
   for (const double ticket : zeros) CHECK_EQUAL(user.await(ticket)->outcome.error, 0);
 }
 

@@ -47,7 +47,7 @@ Parsed feed(const uint8_t* stream, size_t size, bool is_cut) {
     must(reply.code.size() <= kCodeBytesMax);
     must(reply.answer == Answer::refused || reply.code.empty());
     // A code is one word, except for an unexpected reply, which is named by its number.
-    must(reply.code.find(' ') == std::string_view::npos || reply.code.starts_with("reply "));
+    must(!reply.code.contains(' ') || reply.code.starts_with("reply "));
     parsed.replies.push_back({reply.answer, std::string(reply.code), reply.seq});
     return true;
   };

@@ -91,7 +91,7 @@ TEST("every delivered piece ends at a frame boundary") {
     const std::vector<Bytes> taken = cut(delimiter, stream, pieces);
     for (const Bytes& piece : taken) {
       at += piece.size();
-      CHECK(std::find(ends.begin(), ends.end(), at) != ends.end());
+      CHECK(std::ranges::contains(ends, at));
     }
     CHECK(joined(taken) == stream);
   }

@@ -1,6 +1,7 @@
 #include "reader/replies.h"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <cstring>
 
@@ -259,7 +260,7 @@ void Replies::put_line(char kind, uint32_t number) {
 
 // Appends the low 32 bits of `value`, big-endian.
 void Replies::put_u32(size_t value) {
-  const uint32_t swapped = __builtin_bswap32(static_cast<uint32_t>(value));
+  const uint32_t swapped = std::byteswap(static_cast<uint32_t>(value));
   put(&swapped, sizeof swapped);
 }
 

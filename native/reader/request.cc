@@ -1,6 +1,7 @@
 #include "reader/request.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <string_view>
 
@@ -45,7 +46,7 @@ uint32_t u32le(const uint8_t* at) {
   return uint32_t{at[3]} << 24 | uint32_t{at[2]} << 16 | uint32_t{at[1]} << 8 | uint32_t{at[0]};
 }
 
-uint32_t u32be(const uint8_t* at) { return __builtin_bswap32(u32le(at)); }
+uint32_t u32be(const uint8_t* at) { return std::byteswap(u32le(at)); }
 
 bool is_granted(const Terms& terms, uint8_t database, Bytes key) {
   for (const auto& [name, is_prefix, granted] : terms.grants) {

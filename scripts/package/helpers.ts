@@ -39,9 +39,9 @@ export async function buildHelpers(platforms: readonly string[]): Promise<void> 
   for (const platform of platforms) {
     const isHost = platform === platformName();
     const folder = isHost ? 'native/build' : `native/build/${platform}`;
-    const settings = isHost ? [] : [`-DCMAKE_CXX_COMPILER=${compilerFor(platform)}`];
+    const cross = ['-DCMAKE_SYSTEM_NAME=Linux', `-DCMAKE_CXX_COMPILER=${compilerFor(platform)}`];
     const jobs = ['-j', `${availableParallelism()}`];
-    await start('cmake', ['-S', 'native', '-B', folder, ...settings]);
+    await start('cmake', ['-S', 'native', '-B', folder, ...(isHost ? [] : cross)]);
     await start('cmake', ['--build', folder, '--target', 'apex_portable', ...jobs]);
     cpSync(`${folder}/apex_portable.node`, `native/prebuilt/${platform}/apex.node`);
   }

@@ -20,7 +20,7 @@ const READ_AND_EXECUTE = 5;
 const [CARGO_BYTES, FILE_BYTES, NAME_BYTES] = [40, 64, 48];
 
 const FLAGS = [
-  ...['-std=c++20', '-O2', '-Wall', '-Wextra', '-Wshadow', '-Inative', '-fno-exceptions'],
+  ...['-std=c++23', '-O2', '-Wall', '-Wextra', '-Wshadow', '-Inative', '-fno-exceptions'],
   // Nothing may call the C library, or need an address before the start.
   ...['-ffreestanding', '-fno-stack-protector', '-fno-jump-tables', '-fPIE'],
   ...['-nostdlib', '-static', '-Wl,--build-id=none,-T,native/launcher/launcher.ld'],

@@ -5,8 +5,8 @@
  * source goes with them, and Debian has it for exactly these versions
  * (docs/internals/releasing.md).
  */
-import { globSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
-import { isAbsolute, join } from 'node:path';
+import { globSync, lstatSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+import { basename, isAbsolute, join } from 'node:path';
 import { platformName } from '../../src/runtime/native/platform.ts';
 import { PLATFORMS } from './helpers.ts';
 import { isInstalled, run } from './run.ts';
@@ -38,22 +38,36 @@ export function hostLibraries(): Libraries | null {
   if (!PLATFORMS.some(({ name }) => name === platformName())) return null;
   const glibc = run('getconf', ['GNU_LIBC_VERSION']).trim().split(' ')[1]!;
   if (Number(glibc.split('.')[1]) < GLIBC_MINOR_MIN) return null;
-  const pathOf = (name: string): string => {
-    const path = run('c++', [`-print-file-name=${name}`]).trim();
-    if (!isAbsolute(path)) throw new Error(`c++ does not find ${name}. Install that library`);
-    return path;
-  };
   if (!isInstalled('dpkg-query')) {
     const gcc = run('c++', ['-dumpfullversion', '-dumpversion']).trim();
     return {
-      pathOf,
+      pathOf: compilersLibrary,
       glibc: { name: 'glibc', version: glibc, copyright: null },
       gcc: { name: 'gcc', version: gcc, copyright: null },
     };
   }
   const installed = (name: string) =>
     originOf(run('dpkg-query', ['--show', SOURCE_FORMAT, name]), `/usr/share/doc/${name}`);
-  return { pathOf, glibc: installed('libc6'), gcc: installed('libstdc++6') };
+  return { pathOf: packagedLibrary, glibc: installed('libc6'), gcc: installed('libstdc++6') };
+}
+
+function compilersLibrary(name: string): string {
+  const path = run('c++', [`-print-file-name=${name}`]).trim();
+  if (!isAbsolute(path)) throw new Error(`c++ does not find ${name}. Install that library`);
+  return path;
+}
+
+/**
+ * The licences name the system's packages, so the files must be theirs. A compiler from elsewhere
+ * has its own copies, and may have redirected the packages' links to them.
+ */
+function packagedLibrary(name: string): string {
+  const path = run('dpkg-query', ['--listfiles', ...PACKAGES])
+    .split('\n')
+    .filter((it) => basename(it).replace(/(\.\d+){2}$/, '') === name || basename(it) === name)
+    .find((it) => lstatSync(it).isFile());
+  if (path === undefined) throw new Error(`none of ${PACKAGES.join(', ')} has ${name}`);
+  return path;
 }
 
 function originOf(line: string, documents: string): Origin {

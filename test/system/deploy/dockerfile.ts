@@ -94,6 +94,11 @@ async function unpack(from: string, base: string, root: string): Promise<Image> 
     await succeed(['sh', '-ec', script, root]);
     return emptyImage(root);
   }
+  if (from.startsWith('mambaorg/micromamba:')) {
+    // Only its program is used, so this machine's stands in.
+    cpSync(await pathOf('micromamba'), join(root, 'bin/micromamba'));
+    return emptyImage(root);
+  }
   const node = `node:${process.versions.node.split('.')[0]}-trixie-slim`;
   assert.ok(from === node || from === 'debian:trixie-slim', `no substitute for the image ${from}`);
   await succeed(['cp', '-a', base, root]);
@@ -104,9 +109,12 @@ async function unpack(from: string, base: string, root: string): Promise<Image> 
   return image;
 }
 
+const pathOf = async (program: string): Promise<string> =>
+  realpathSync((await output(['sh', '-c', `command -v ${program}`])).trim());
+
 /** Node's image is Debian with Node and npm in /usr/local. This takes both from this machine. */
 async function addNode(image: Image): Promise<void> {
-  const npm = realpathSync((await output(['sh', '-c', 'command -v npm'])).trim());
+  const npm = await pathOf('npm');
   await succeed(['cp', '-aL', join(npm, '../..'), join(image.root, 'usr/local/lib/npm')]);
   cpSync(process.execPath, join(image.root, 'usr/local/bin/node'));
   await runInside(image, 'ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm');
@@ -114,8 +122,10 @@ async function addNode(image: Image): Promise<void> {
   // For a registry behind a proxy.
   const { NODE_EXTRA_CA_CERTS: certificates } = process.env;
   if (certificates === undefined) return;
-  cpSync(certificates, join(image.root, certificates), { dereference: true });
-  Object.assign(image.environment, { NODE_EXTRA_CA_CERTS: certificates });
+  // Installing ca-certificates would overwrite the copy if it lay among the system's.
+  const copy = '/proxy-ca.crt';
+  cpSync(certificates, join(image.root, copy), { dereference: true });
+  Object.assign(image.environment, { NODE_EXTRA_CA_CERTS: copy, MAMBA_SSL_VERIFY: copy });
 }
 
 function runInside({ root, workdir, environment }: Image, commands: string): Promise<string> {

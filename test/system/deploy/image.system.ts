@@ -132,7 +132,7 @@ async function shrinkPods({ exec }: Container): Promise<void> {
 }
 
 const { APEX_TEST_KV = sized(join(REPOSITORY, 'dist/kv'), null) } = process.env;
-const BUILDERS = APEX_TEST_KV === null ? ['debootstrap', 'npm', 'git'] : [];
+const BUILDERS = APEX_TEST_KV === null ? ['debootstrap', 'npm', 'micromamba', 'git'] : [];
 
 const image = shared(async (fixture) => {
   if (APEX_TEST_KV !== null) return await borrowImage(resolve(APEX_TEST_KV), fixture.folder);

@@ -7,8 +7,6 @@
 Reads the table or the line of --json. Several runs share one scale.
 """
 
-from __future__ import annotations
-
 import argparse
 import codecs
 import json

@@ -170,11 +170,9 @@ func testCommands(t *testing.T, ctx context.Context, client *Client) {
 func testGoroutines(t *testing.T, ctx context.Context, client *Client) {
 	var group sync.WaitGroup
 	for i := range 400 {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			must(client.Increment(ctx, fmt.Sprint(i%4), 1))
-		}()
+		})
 	}
 	group.Wait()
 	if sums := fmt.Sprint(must(client.GetMany(ctx, "0", "1", "2", "3", "4"))); sums != "map[0:100 1:100 2:100 3:100]" {

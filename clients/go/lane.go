@@ -119,7 +119,7 @@ func (l *lane) step(now time.Time) {
 	case l.drain != nil || !l.pauseUntil.IsZero():
 	case l.conn == nil:
 		l.conn = &connection{address: l.route.target, shaking: l.options.TLS != nil}
-		l.conn.send(flight{header: header{command: cmdHello}}, prefix{}, helloPayload(featureTyped|l.home<<homeShift, "apex-kv-go"), now)
+		l.conn.send(flight{command: cmdHello}, prefix{}, helloPayload(featureTyped|l.home<<homeShift, "apex-kv-go"), now)
 	case l.conn.welcomed:
 		l.askIfDue(now)
 		for len(l.waiting) > 0 && (l.waiting[0].ended || l.trySend(l.waiting[0], now)) {
@@ -135,7 +135,7 @@ func (l *lane) askIfDue(now time.Time) {
 		return
 	}
 	conn.askAt = now.Add(askEvery)
-	conn.send(flight{header: header{command: cmdReadCall}}, prefix{}, wordsCall(0, memberList).payload, now)
+	conn.send(flight{command: cmdReadCall}, prefix{}, wordsCall(0, memberList).payload, now)
 }
 
 // trySend reports false if the call must go on waiting.
@@ -153,7 +153,7 @@ func (l *lane) trySend(c *call, now time.Time) bool {
 	var p prefix
 	if c.writes() && !l.options.DisableSessions && !c.sessionless {
 		if l.session == 0 && !busy {
-			conn.send(flight{header: header{command: cmdOpenSession, flags: flags}}, prefix{}, nil, now)
+			conn.send(flight{command: cmdOpenSession, flags: flags}, prefix{}, nil, now)
 		}
 		if p = l.admit(c); p.session == 0 {
 			return false
@@ -165,7 +165,7 @@ func (l *lane) trySend(c *call, now time.Time) bool {
 	}
 	c.attempts++
 	c.inFlight = true
-	conn.send(flight{header: header{command: c.command, flags: flags}, call: c}, p, c.payload, now)
+	conn.send(flight{command: c.command, flags: flags, call: c}, p, c.payload, now)
 	return true
 }
 
@@ -197,7 +197,7 @@ func (l *lane) leave(now time.Time) {
 	default:
 		l.leaving = true
 		last := prefix{l.session, l.nextSequence, l.nextSequence}
-		l.conn.send(flight{header: header{command: cmdCloseSession}}, last, nil, now)
+		l.conn.send(flight{command: cmdCloseSession}, last, nil, now)
 	}
 }
 

@@ -149,8 +149,6 @@ func interrupted(ctx context.Context, err error) error {
 
 func randomID() string {
 	var id [16]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		panic(err) // As rand.Read itself does from Go 1.24 on.
-	}
+	rand.Read(id[:])
 	return hex.EncodeToString(id[:])
 }

@@ -119,7 +119,7 @@ func (l *lane) onAnswer(f flight, r *reply, now time.Time) {
 	switch {
 	case l.conn.login != nil:
 		// Only now, so that a node which requires TLS never gets a password without it.
-		l.conn.send(flight{header: header{command: cmdAuth}}, prefix{}, appendStrings(nil, l.conn.login...), now)
+		l.conn.send(flight{command: cmdAuth}, prefix{}, appendStrings(nil, l.conn.login...), now)
 		l.conn.login = nil
 	case !l.conn.welcomed:
 		l.conn.welcomed = true

@@ -116,7 +116,7 @@ type ring struct {
 func newRing(groups int, rules string) *ring {
 	tagPatterns, prefixes, _ := strings.Cut(rules, ",")
 	r := &ring{groups: groups, prefixes: strings.Fields(prefixes)}
-	for _, pattern := range strings.Fields(tagPatterns) {
+	for pattern := range strings.FieldsSeq(tagPatterns) {
 		r.patterns = append(r.patterns, strings.Split(pattern, "*"))
 	}
 	for owner := min(len(r.prefixes), 1); owner < groups; owner++ {

@@ -4,7 +4,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { ClientOptions } from '../../js/apex_kv.js';
-import { USER_PATH } from './shell.ts';
 
 export interface Answer {
   readonly result?: unknown;
@@ -58,7 +57,7 @@ export class Driver {
     this.name = name;
     this.#command = command;
     this.#child = spawn(program!, args, {
-      env: { ...process.env, PATH: USER_PATH, ...variables },
+      env: { ...process.env, ...variables },
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#child.stdin!.on('error', () => {});

@@ -34,7 +34,7 @@ const client = (path: string): string => join(ROOT, 'clients', path);
 const JAVASCRIPT: Language = {
   name: 'js',
   programs: ['node', 'npm'],
-  toolchain: 'Node 20 or newer',
+  toolchain: 'Node 26 or newer',
   // The project's own `npm test` checks the types.
   test: 'npm test --ignore-scripts',
   buildTests: '',
@@ -52,7 +52,7 @@ const JAVASCRIPT: Language = {
   snippet: `
     { echo '(async () => {'; cat "$SNIPPET"; echo 'console.log(val); })()'; } > main.js
     echo 'cd "$ROOT" && node - < "$OLDPWD/main.js"' > run`,
-  buildBenchmarks: 'npm install --silent --no-audit --prefix "$BUILT/js" ioredis@5',
+  buildBenchmarks: 'npm install --silent --no-audit --prefix "$BUILT/js" ioredis@6',
   benchmarks: {
     JavaScript: ['env', `NODE_PATH=${BUILT}/js/node_modules`, 'node', client('js/tools/bench.js')],
   },
@@ -67,7 +67,7 @@ const GO_GET = `
 const GO: Language = {
   name: 'go',
   programs: ['go'],
-  toolchain: 'Go, from https://go.dev/dl',
+  toolchain: 'Go 1.27, from https://go.dev/dl',
   test: 'test -z "$(gofmt -l . | tee /dev/stderr)"; go vet ./...; go test -race ./...',
   buildTests: 'go vet ./...; go test -race -run ^$ ./...',
   buildDrivers: 'go build -o "$BUILT/go-driver" ./internal/driver',
@@ -116,7 +116,7 @@ const PYTHONS = ['Python', 'Python, asyncio'] as const;
 const PYTHON: Language = {
   name: 'python',
   programs: ['python3', 'git'],
-  toolchain: 'Python 3.10 or newer with venv and pip, and git',
+  toolchain: 'Python 3.15 or newer with venv and pip, and git',
   test: `${pythonWith('dev')}; pytest --quiet; mypy; ruff check; ruff format --check`,
   buildTests: pythonWith('dev'),
   buildDrivers: '',
@@ -147,7 +147,7 @@ const WITH_CLIPPY = 'export RUSTC_WORKSPACE_WRAPPER=clippy-driver CARGO_INCREMEN
 const RUST: Language = {
   name: 'rust',
   programs: ['cargo', 'clippy-driver', 'cargo-fmt'],
-  toolchain: 'Rust with clippy and rustfmt, from https://rustup.rs',
+  toolchain: 'Rust 1.100 with clippy and rustfmt, from https://rustup.rs',
   test: `${WITH_CLIPPY}
     cargo test --quiet --all-features
     warnings=$(cargo test --quiet --all-features --no-run 2>&1)

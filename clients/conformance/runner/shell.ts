@@ -1,18 +1,12 @@
 /** Runs the tools of the four ecosystems. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 /** Programs, virtual environments and caches that later runs reuse. */
 export const BUILT = join(ROOT, 'build/clients');
-
-const { PATH = '' } = process.env;
-/** The machine's own Node, not the newer one that the project installs: the client must run there. */
-export const USER_PATH = PATH.split(delimiter)
-  .filter((folder) => !folder.endsWith('node_modules/.bin'))
-  .join(delimiter);
 
 export const isInstalled = (program: string): boolean =>
   spawnSync('sh', ['-c', 'command -v "$0"', program]).status === 0;
@@ -26,7 +20,7 @@ export async function sh(
   cwd = ROOT,
   variables: Record<string, string> = {},
 ): Promise<string> {
-  const env = { ...process.env, PATH: USER_PATH, ROOT, BUILT, ...variables };
+  const env = { ...process.env, ROOT, BUILT, ...variables };
   const child = spawn('sh', ['-ec', script], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
   let stdout = '';
   let both = '';

@@ -48,7 +48,7 @@ test('no password shows in a client, its options or its errors', () => {
 });
 
 describe('with a node', () => {
-  const node = spawn(`${ROOT}/node_modules/.bin/node`, ['--input-type=module', '-e', SERVE], {
+  const node = spawn(process.execPath, ['--input-type=module', '-e', SERVE], {
     cwd: ROOT,
     stdio: ['pipe', 'pipe', 'inherit'],
   });

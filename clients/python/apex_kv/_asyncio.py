@@ -1,7 +1,5 @@
 """The asyncio client."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import os
@@ -23,9 +21,9 @@ from ._members import Members
 from ._mirror import AsyncMirror
 from ._options import Options, check_seconds, parse_addresses
 from ._ranges import Range, RangePage, read_range
-from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._requests import Conditions, Entry, Request, TransactionResult
 from ._scripts import Evaluation, Script, lacks_script
-from ._subscriber import Delivery, Feed, Gap, Subscriber
+from ._subscriber import Feed, Gap, Subscriber
 from ._topics import Message, TopicFeed
 from ._watch import Update, WatchFeed
 from ._wire import Answer, Metrics
@@ -373,7 +371,7 @@ class AsyncApexClient:
         left = max(deadline - time.monotonic(), 0.001)
         return await self._call(evaluation.request(with_source=True), left)
 
-    async def _listen(
+    async def _listen[Delivery](
         self, feed: Feed[Delivery], timeout: float | None
     ) -> AsyncSubscription[Delivery]:
         if self._pool.closed:
@@ -395,7 +393,7 @@ class AsyncApexClient:
     def _seconds(self, timeout: float | None) -> float:
         return self._options.timeout if timeout is None else check_seconds("timeout", timeout)
 
-    async def _call(self, request: Request[T], timeout: float | None) -> T:
+    async def _call[T](self, request: Request[T], timeout: float | None) -> T:
         return request.finish((await self._run((request,), timeout))[0])
 
     async def _run(

@@ -1,7 +1,5 @@
 """Connects a lane to an asyncio transport."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

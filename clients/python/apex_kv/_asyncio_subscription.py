@@ -1,22 +1,20 @@
 """Connects a subscriber to an asyncio transport."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math
 import os
 import time
 from collections.abc import Callable
-from typing import Any, Generic, cast
+from typing import Any, cast
 
 from ._channel import Channel
 from ._errors import NotAppliedError, bad_argument
 from ._sockets import Dialer, tune
-from ._subscriber import Delivery, Subscriber
+from ._subscriber import Subscriber
 
 
-class AsyncSubscription(Generic[Delivery]):
+class AsyncSubscription[Delivery]:
     """Messages or updates, and gaps, in one event loop. Use `async for`, or `receive`."""
 
     def __init__(self, subscriber: Subscriber[Delivery], connect_timeout: float) -> None:

@@ -1,7 +1,5 @@
 """The blocking client."""
 
-from __future__ import annotations
-
 import math
 import os
 import time
@@ -23,9 +21,9 @@ from ._members import Members
 from ._mirror import Mirror
 from ._options import Options, check_seconds, parse_addresses
 from ._ranges import Range, RangePage, read_range
-from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._requests import Conditions, Entry, Request, TransactionResult
 from ._scripts import Evaluation, Script, lacks_script
-from ._subscriber import Delivery, Feed, Gap, Subscriber
+from ._subscriber import Feed, Gap, Subscriber
 from ._topics import Message, TopicFeed
 from ._watch import Update, WatchFeed
 from ._wire import Answer, Metrics
@@ -359,7 +357,9 @@ class ApexClient:
         left = max(deadline - time.monotonic(), 0.001)
         return self._call(evaluation.request(with_source=True), left)
 
-    def _listen(self, feed: Feed[Delivery], timeout: float | None) -> Subscription[Delivery]:
+    def _listen[Delivery](
+        self, feed: Feed[Delivery], timeout: float | None
+    ) -> Subscription[Delivery]:
         if self._pool.closed:
             raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
         subscriber = Subscriber(self._members, self._options, feed)
@@ -379,7 +379,7 @@ class ApexClient:
     def _seconds(self, timeout: float | None) -> float:
         return self._options.timeout if timeout is None else check_seconds("timeout", timeout)
 
-    def _call(self, request: Request[T], timeout: float | None) -> T:
+    def _call[T](self, request: Request[T], timeout: float | None) -> T:
         return request.finish((self._run((request,), timeout))[0])
 
     def _run(

@@ -1,23 +1,20 @@
 """Connects a subscriber to a socket, in the thread that waits for a message."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import os
 import socket
 import time
 from collections.abc import Callable
-from typing import Generic
 
 from ._blocking_link import WAIT_SECONDS_MAX, raise_if_foreign, wait_for
 from ._channel import Channel
 from ._errors import NotAppliedError
 from ._sockets import Dialer, tune
-from ._subscriber import Delivery, Subscriber
+from ._subscriber import Subscriber
 
 
-class Subscription(Generic[Delivery]):
+class Subscription[Delivery]:
     """Messages or updates, and gaps, for one thread at a time. Iterate over it, or call `receive`.
 
     Any thread or signal handler may close it. A forked child connects again: a watch goes on, and

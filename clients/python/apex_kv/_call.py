@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, cast
 
 from ._errors import ApexError
-from ._requests import Request, T
+from ._requests import Request
 from ._ring import Ring
 from ._wire import Answer
 
@@ -33,7 +33,7 @@ def outcomes_of(ended: list[Call]) -> list[Answer | ApexError]:
     return cast("list[Answer | ApexError]", [call.outcome for call in ended])
 
 
-def by_lane(calls: list[Call], lanes: list[T]) -> list[tuple[T, list[Call]]]:
+def by_lane[T](calls: list[Call], lanes: list[T]) -> list[tuple[T, list[Call]]]:
     """Groups the calls by their first key, so that calls on one key keep their order."""
     if len(lanes) == 1:
         return [(lanes[0], calls)]
@@ -44,7 +44,7 @@ def by_lane(calls: list[Call], lanes: list[T]) -> list[tuple[T, list[Call]]]:
     return [(lanes[index], batch) for index, batch in batches.items()]
 
 
-def by_group(
+def by_group[T](
     calls: list[Call], first: list[T], lanes: list[T], ring: Ring, early: Container[int] = ()
 ) -> list[tuple[T, list[Call]]]:
     """`lanes` has one for each group. Keyless calls and early points take a first one."""

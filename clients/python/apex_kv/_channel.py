@@ -1,7 +1,5 @@
 """The bytes of one connection, plain or encrypted. No socket."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ._access import read_login

@@ -1,7 +1,5 @@
 """Commands, conditions and their results (docs/internals/protocol/transactions.md)."""
 
-from __future__ import annotations
-
 import enum
 import math
 import random

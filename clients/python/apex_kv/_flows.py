@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._options import Options
-from ._requests import Request, T
+from ._requests import Request
 from ._watch import WatchFeed
 
-Flow = Generator[Any, Any, T]
+type Flow[T] = Generator[Any, Any, T]
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class Host:
     sleep: Callable[[float], Any]
 
 
-def run_blocking(flow: Flow[T]) -> T:
+def run_blocking[T](flow: Flow[T]) -> T:
     result = None
     try:
         while True:
@@ -38,7 +38,7 @@ def run_blocking(flow: Flow[T]) -> T:
         flow.close()
 
 
-async def run_async(flow: Flow[T]) -> T:
+async def run_async[T](flow: Flow[T]) -> T:
     try:
         step = next(flow)
         while True:

@@ -8,8 +8,6 @@ clients/conformance/README.md specifies the behaviour. The owner of a lane repor
 3. calls `step` again at `wake_at()`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

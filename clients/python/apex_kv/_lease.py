@@ -1,7 +1,5 @@
 """A lease that renews itself in a thread or a task."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math
@@ -166,5 +164,5 @@ class AsyncLease(_Held):
         return await run_async(self._tenure.call_all(commands, timeout))
 
     async def _pause(self, seconds: float) -> None:
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(self._ended.wait(), seconds)

@@ -12,7 +12,7 @@ from ._commands import Data, to_key, to_value
 from ._errors import ApexError, bad_argument
 from ._flows import Flow, Host
 from ._options import check_seconds
-from ._requests import Request, T
+from ._requests import Request
 from ._subscriber import Gap
 from ._tenure import RENEW_AFTER, Tenure, Terms
 from ._watch import Change, WatchFeed
@@ -83,7 +83,7 @@ def acquire(
     )
 
 
-def _wait(
+def _wait[T](
     host: Host,
     name: bytes,
     attempt: Callable[[], Flow[T | None]],

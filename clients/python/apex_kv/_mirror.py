@@ -1,7 +1,5 @@
 """Runs a mirror in a thread or a task."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

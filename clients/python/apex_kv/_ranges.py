@@ -1,7 +1,5 @@
 """Ordered reads (docs/internals/protocol/commands.md). No I/O."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass, replace
 from typing import Any
 

@@ -4,14 +4,12 @@ import math
 import struct
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from . import _commands, _wire
 from ._commands import Command, Condition, Data, Result, Status, to_key, to_value
 from ._errors import ApexError, NotAppliedError, ResultLostError, bad_argument
 from ._wire import Answer, Metrics
 
-T = TypeVar("T")
 Outcome = Result | ApexError
 
 _SCAN_PAGE_KEYS = 1000
@@ -48,17 +46,17 @@ class TransactionResult:
 
 
 @dataclass(slots=True)
-class Request(Generic[T]):
+class Request[T]:
     operation: str
     command: int
     key: bytes | None
     payload: bytes
     read: Callable[[Answer], T]
     stale: bool = False
-    fallback: Callable[[], "Request[T]"] | None = None
+    fallback: Callable[[], Request[T]] | None = None
     """Makes the same request for a cluster below feature level 8."""
 
-    def after(self, error: NotAppliedError) -> "Request[T]":
+    def after(self, error: NotAppliedError) -> Request[T]:
         """The fallback, if the error says that the cluster needs it. Otherwise it raises."""
         if self.fallback is None or error.code != "MALFORMED":
             raise error
@@ -108,7 +106,7 @@ def _rows(answer: Answer, count: int) -> list[Outcome]:
     ]
 
 
-def _transaction(
+def _transaction[T](
     name: str,
     steps: Sequence[Command],
     read: Callable[[Answer], T],
@@ -125,7 +123,7 @@ def _transaction(
     return Request(name, _wire.READ, key, payload, read, stale)
 
 
-def _single(
+def _single[T](
     name: str | None, command: Command, read: Callable[[Result], T], stale: bool = False
 ) -> Request[T]:
     """Uses the command's own frame if it has one."""

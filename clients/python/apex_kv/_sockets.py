@@ -48,7 +48,7 @@ class Dialer:
         for family, target, seconds in self._attempts(found):
             try:
                 return await asyncio.wait_for(_connect(loop, family, target), seconds)
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 failure = OSError("timed out")
             except OSError as error:
                 failure = error

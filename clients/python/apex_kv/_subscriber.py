@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Sequence
 from copy import copy
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from ._channel import LOGIN_STALLS, Channel
 from ._errors import ApexError, NotAppliedError
@@ -39,8 +39,6 @@ class _Null(bytes):
 NULL = _Null()
 """The leaf of a null. Only its identity tells it from an empty string."""
 
-Delivery = TypeVar("Delivery")
-
 
 @dataclass(frozen=True, slots=True)
 class Gap:
@@ -49,7 +47,7 @@ class Gap:
     reason: str
 
 
-class Feed(Protocol[Delivery]):
+class Feed[Delivery](Protocol):
     """What the connections ask for, and what their pushes mean."""
 
     noun: str
@@ -67,7 +65,7 @@ class Feed(Protocol[Delivery]):
         """A connection that was live has ended."""
 
 
-class Subscriber(Generic[Delivery]):
+class Subscriber[Delivery]:
     def __init__(self, members: Members, options: Options, feed: Feed[Delivery]) -> None:
         self.feed = feed
         self._options = options

@@ -40,7 +40,7 @@ class TlsStream:
                 self.shaking = False
             while part := self._ssl.read(1 << 16):
                 parts.append(part)
-        except (ssl.SSLWantReadError, ssl.SSLZeroReturnError):
+        except ssl.SSLWantReadError, ssl.SSLZeroReturnError:
             pass
         except ssl.SSLError as error:
             raise _failure(error) from None

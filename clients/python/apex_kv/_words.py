@@ -11,7 +11,7 @@ from typing import Any
 from . import _wire
 from ._commands import Data, to_value
 from ._errors import ApexError, NotAppliedError, ResultLostError, bad_argument
-from ._requests import Request, T, check_payload
+from ._requests import Request, check_payload
 from ._wire import Answer, WireError
 
 Word = Data | int | float
@@ -35,7 +35,7 @@ def ask(operation: str, words: Sequence[Word], db: int) -> Request[Any]:
     return _request(operation, [words], db, lambda it: _own(_replies(it, False)[0]))
 
 
-def query(
+def query[T](
     operation: str, words: Sequence[Word], db: int, read: Callable[[Any], T], stale: bool
 ) -> Request[T]:
     """The same for a command that only reads."""
@@ -74,11 +74,11 @@ def leaves_of(value: bytes) -> list[bytes]:
     try:
         rows = _RespReader(value, as_text=False).reply()
         return [cell for row in rows for cell in row if isinstance(cell, bytes)]
-    except (WireError, ValueError, TypeError):
+    except WireError, ValueError, TypeError:
         return []
 
 
-def _request(
+def _request[T](
     operation: str,
     commands: Sequence[Sequence[Word]],
     db: int,

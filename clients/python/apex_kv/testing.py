@@ -4,8 +4,6 @@ It runs `kv test-server`. The variable APEX_KV names that program if it is not o
 APEX_TEST_SERVER the address of a test server that already runs.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import socket

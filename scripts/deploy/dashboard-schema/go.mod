@@ -1,5 +1,5 @@
 module dashboard-schema
 
-go 1.23
+go 1.27
 
 require github.com/grafana/grafana-foundation-sdk/go v0.0.22

@@ -1,4 +1,5 @@
 /** Runs test/redis-clients/langgraph/agent.py, which describes its commands and events. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { until } from '../harness/cluster.ts';
@@ -9,16 +10,19 @@ import { demand } from '../harness/verdict.ts';
 import { CLIENTS, installPinned } from '../redis/install.ts';
 
 const SOURCES = join(CLIENTS, 'langgraph');
-const PYTHON = join(REPOSITORY, 'build/langgraph');
+const PACKAGES = join(REPOSITORY, 'build/langgraph');
+
+/** langgraph-checkpoint-redis refuses the project's version of Python, so its folder names another. */
+export const PYTHON = `python${readFileSync(join(SOURCES, '.python-version'), 'utf8').trim()}`;
 
 /** With tracing on, LangGraph would send each run to a hosted service. */
 export const WITH_LANGGRAPH = {
-  env: { PYTHONPATH: PYTHON, LANGSMITH_TRACING_V2: 'false', LANGSMITH_TRACING: 'false' },
+  env: { PYTHONPATH: PACKAGES, LANGSMITH_TRACING_V2: 'false', LANGSMITH_TRACING: 'false' },
 };
 
 /** Python compiles the few modules that it imports faster than pip compiles all of them. */
 export const installLangGraph = (): Promise<void> =>
-  installPinned(join(SOURCES, 'requirements.txt'), PYTHON, ['--no-compile']);
+  installPinned(join(SOURCES, 'requirements.txt'), PACKAGES, ['--no-compile'], PYTHON);
 
 export interface Checkpoint {
   readonly id: string;
@@ -41,7 +45,7 @@ export class Agent {
 
   constructor(fixture: Fixture) {
     const options = { ...WITH_LANGGRAPH, input: null };
-    this.#program = fixture.start(['python3', join(SOURCES, 'agent.py')], options);
+    this.#program = fixture.start([PYTHON, join(SOURCES, 'agent.py')], options);
     createInterface(this.#program.child.stdout).on('line', (line) => {
       const [, event, thread, value] = /^(\S+) (\S+) (.*)$/.exec(line)!;
       this.#events.push({ event: event!, thread: thread!, value: JSON.parse(value!) });

@@ -14,7 +14,7 @@ import { finish, timeText } from '../backup/sites.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, sideBySide, systemTest } from '../harness/fixture.ts';
 import { output, REPOSITORY } from '../harness/programs.ts';
-import { Agent, type Checkpoint, installLangGraph, WITH_LANGGRAPH } from './agent.ts';
+import { Agent, type Checkpoint, installLangGraph, PYTHON, WITH_LANGGRAPH } from './agent.ts';
 import { searchThroughKill } from './long-searches.ts';
 
 const KILLS = 5;
@@ -33,7 +33,7 @@ async function runQuickStart(cluster: Cluster): Promise<void> {
   const program = /```python\n(.*?)```/s.exec(page)![1]!;
   const input = program.replace('redis://127.0.0.1:7001', urlOf(cluster, 1));
   assert.notEqual(input, program, 'the quick start has another address');
-  assert.equal(await output(['python3', '-'], { ...WITH_LANGGRAPH, input }), '2 messages\n');
+  assert.equal(await output([PYTHON, '-'], { ...WITH_LANGGRAPH, input }), '2 messages\n');
 }
 
 /** Kills the leader while both threads work, and lets them pause. Returns the killed node. */

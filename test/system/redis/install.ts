@@ -27,11 +27,12 @@ export async function installPinned(
   pins: string,
   folder: string,
   flags: readonly string[] = [],
+  python = 'python3',
 ): Promise<void> {
   const copy = join(folder, 'requirements.txt');
   if (existsSync(copy) && readFileSync(copy).equals(readFileSync(pins))) return;
   rmSync(folder, { recursive: true, force: true });
-  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--no-deps', ...flags];
+  const pip = [python, '-m', 'pip', 'install', '--quiet', '--no-deps', ...flags];
   await output([...pip, '--target', folder, '-r', pins]);
   copyFileSync(pins, copy);
 }

@@ -11,8 +11,8 @@ const SIGNAL_BASE = 128;
 const inPackage = (path) => join(__dirname, '..', path);
 const args = process.argv.slice(2);
 
-if (Number.parseInt(process.versions.node, 10) < 24) {
-  process.stderr.write(`kv: needs Node 24 or newer, found ${process.version}. Install it\n`);
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(`kv: needs Node 26 or newer, found ${process.version}. Install it\n`);
   process.exit(1);
 }
 if (process.platform !== 'win32' && existsSync(SHELL)) {

@@ -91,16 +91,9 @@ use_ports_of_running_nodes() {
   done
 }
 
-# The packaged Node where it runs, else the machine's own.
-run_node() {
-  node=$root/node_modules/.bin/node
-  "$node" --version >/dev/null 2>&1 || node=node
-  "$node" "$@"
-}
-
 # Fails if a process uses a data directory. With --remove, removes them otherwise.
 lock_data() {
-  [ ! -d "$data" ] || run_node scripts/cluster/lock-data.ts "$data" "$@"
+  [ ! -d "$data" ] || node scripts/cluster/lock-data.ts "$data" "$@"
 }
 
 # This script as the user must call it to reach the same folder.
@@ -117,9 +110,9 @@ is_ready() { "$kv" healthcheck "127.0.0.1:$(port_of "$1")" 2>/dev/null; }
 
 must_be_built() { [ -x "$kv" ] || fail 'nothing is built yet; scripts/dev-run.sh start does it'; }
 
-# Installs missing packages from the lockfile, including a new enough Node.
+# Installs missing packages from the lockfile.
 build() {
-  command -v node >/dev/null 2>&1 || fail 'Node 20 or newer is required'
+  command -v node >/dev/null 2>&1 || fail 'Node 26 or newer is required'
   node scripts/prepare.mjs >/dev/null || fail 'the installation failed'
 }
 
@@ -209,7 +202,7 @@ stop() {
 }
 
 pretty() {
-  run_node node_modules/.bin/pino-pretty -S -i service,version,cluster
+  node node_modules/.bin/pino-pretty -S -i service,version,cluster
 }
 
 # Each line is a JSON object whose time, in ISO 8601, is the eighth piece between quotes.

@@ -21,5 +21,4 @@ set -eu
 root=$(CDPATH='' cd "$(dirname "$0")/.." && pwd -P)
 cd "$root"
 node scripts/prepare.mjs >/dev/null
-PATH=$root/node_modules/.bin:$PATH
 exec node scripts/integration-test.ts "$@"

@@ -9,7 +9,6 @@
 # All acknowledged writes must survive a restart without the fault. That node gets the next fault.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-PATH=$PWD/node_modules/.bin:$PATH
 # As in bin/kv. Without it, most of the time goes into starting processes.
 export NODE_COMPILE_CACHE=$PWD/node_modules/.cache/kv
 for tool in strace redis-cli; do

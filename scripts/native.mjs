@@ -1,19 +1,17 @@
 // Builds the native helper (native/) into native/build, if CMake and a compiler are installed.
 //
 // 1. Without them, or if the build fails, the plain ports run. One line gives the reason.
-// 2. Nothing is downloaded: Node's headers come with the npm package `node`.
+// 2. Nothing is downloaded: Node's headers come with its installation.
 // 3. An up-to-date build takes a tenth of a second. So it runs before all checks and `npm start`,
 //    and the addon is never older than its sources.
 //
-// This file runs on Node 20 and imports nothing that has to be installed first.
+// This file imports nothing that has to be installed first.
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
-import { runStep } from './step.mjs';
+import { root, runStep } from './step.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const source = join(root, 'native');
 const build = join(source, 'build');
 const logFile = join(build, 'build.log');

@@ -1,11 +1,10 @@
 // Runs one step of a build in the repository's root, so that several steps can run at once.
 //
-// This file runs on Node 20 and imports nothing that has to be installed first.
+// This file imports nothing that has to be installed first.
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+export const root = dirname(import.meta.dirname);
 
 /** Resolves with null on success, or else with what the program printed. It never rejects. */
 export function runStep(program, args) {

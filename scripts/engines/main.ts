@@ -1,22 +1,18 @@
 /**
  * `npm run sim:engines -- --seeds 1..10`: checks that seeds give identical runs on several engines:
- * the installed Node (sources and bundle), Node 24 and Chromium. Each seed runs in every world.
+ * Node (sources and bundle) and Chromium. Each seed runs in every world.
  *
  * Exit: 0 equal everywhere · 10 a difference · 12 an engine is missing · 2 usage.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { BUNDLE, ENTRY, writeBundle } from './bundle.ts';
 import { chromiumEngine } from './chromium-engine.ts';
 import type { EngineAnswers } from './compare.ts';
 import { EngineMissing } from './engine.ts';
-import { fetchedNode, nodeEngine } from './node-engine.ts';
+import { NODE_ENGINE } from './node-engine.ts';
 import { type EngineRun, EXIT, report, runAll } from './run-all.ts';
 import type { EngineOrder } from './simulator.ts';
 
-const OTHER_NODE_MAJOR = 24;
 const USAGE =
   'npm run sim:engines -- [--seeds A..B | --seconds S [--from SEED]] [--chromium PATH] [--json]';
 
@@ -82,14 +78,15 @@ async function runSearch(runs: readonly EngineRun[], search: Search): Promise<En
   }));
 }
 
-async function engineRuns(asked: Asked, folder: string): Promise<EngineRun[]> {
-  const own = await nodeEngine(process.execPath);
-  // Check for Chromium first, to fail before the download.
+async function engineRuns(asked: Asked): Promise<EngineRun[]> {
   const browser = await chromiumEngine(asked.chromium);
-  const other = await fetchedNode(OTHER_NODE_MAJOR, folder);
   await writeBundle(ENTRY, BUNDLE);
-  const sources = { engine: { ...own, name: `${own.name}, sources` }, module: ENTRY };
-  return [sources, ...[own, other, browser].map((engine) => ({ engine, module: BUNDLE }))];
+  const sources = { ...NODE_ENGINE, name: `${NODE_ENGINE.name}, sources` };
+  return [
+    { engine: sources, module: ENTRY },
+    { engine: NODE_ENGINE, module: BUNDLE },
+    { engine: browser, module: BUNDLE },
+  ];
 }
 
 async function main(args: readonly string[]): Promise<number> {
@@ -98,16 +95,13 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(USAGE);
     return EXIT.usage;
   }
-  const folder = mkdtempSync(join(tmpdir(), 'apex-kv-engines-'));
   try {
-    const results = await runSearch(await engineRuns(asked, folder), asked.search);
+    const results = await runSearch(await engineRuns(asked), asked.search);
     return report(results, asked.isJson, console.log);
   } catch (error) {
     if (!(error instanceof EngineMissing)) throw error;
     console.error(`nothing was compared: ${error.message}`);
     return EXIT.missing;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
   }
 }
 

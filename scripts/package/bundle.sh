@@ -1,10 +1,9 @@
 #!/bin/sh
-# bundle.sh ROOT NODE: brings the bundle of the clone at ROOT up to date, with bundle.ts.
+# bundle.sh ROOT: brings the bundle of the clone at ROOT up to date, with bundle.ts.
 # The exit status is 0 only if build/lib/kv.js may be run. Otherwise the caller runs the sources.
 set -eu
 
 root=$1
-node=$2
 folder=$root/build/lib
 bundler=$root/scripts/package/bundle.ts
 
@@ -29,4 +28,4 @@ mkdir -p "$folder"
 exec 9<"$folder"
 flock -w 60 9 || true
 # The caller's NODE_OPTIONS are meant for kv: they may start a debugger or limit the heap.
-is_current || NODE_OPTIONS='' "$node" "$bundler"
+is_current || NODE_OPTIONS='' node "$bundler"

@@ -1,5 +1,5 @@
 /** The third-party parts of a release, as a CycloneDX list and as one file of licence texts. */
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Libraries, Origin } from './libraries.ts';
 
@@ -69,15 +69,14 @@ export function productionFolders(): string[] {
   return Object.keys(packages).filter((folder) => folder !== '' && !packages[folder]!.dev);
 }
 
-/** `nodeFolder` is Node's unpacked npm package. Its LICENSE covers the libraries inside Node too. */
+/** `nodeFolder` is where Node is installed or unpacked. Its LICENSE covers the libraries inside Node too. */
 export function partsOf(
-  nodeFolder: string | null,
+  nodeFolder: string,
   compilerVersion: string,
   libraries: Libraries | null,
 ): Part[] {
   const { node: version } = process.versions;
-  const link = `See https://github.com/nodejs/node/blob/v${version}/LICENSE`;
-  const text = nodeFolder === null ? link : npmPart(nodeFolder).text;
+  const text = nodeLicence(nodeFolder);
   return [
     { name: 'node', version, licence: 'MIT', purl: `pkg:generic/node@${version}`, text },
     ...(libraries === null ? [] : carriedParts(libraries)),
@@ -106,11 +105,12 @@ export function partsOf(
   ];
 }
 
-/** The package that this process's Node came from. Null: npm has not kept it. */
-export function hostNodeFolder(): string | null {
-  const folders = globSync(`node_modules/{,node/node_modules/}node-linux-${process.arch}`);
-  const isRunning = (folder: string) => npmPart(folder).version === process.versions.node;
-  return folders.find(isRunning) ?? null;
+/** An installation may lack the file, or share its folder with another program's licence. */
+function nodeLicence(folder: string): string {
+  const file = join(folder, 'LICENSE');
+  const text = existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
+  if (text.startsWith('Node.js is licensed')) return text;
+  return `See https://github.com/nodejs/node/blob/${process.version}/LICENSE`;
 }
 
 export function carriedParts({ glibc, gcc }: Libraries): Part[] {

@@ -15,7 +15,7 @@ import { buildExecutable } from './executable.ts';
 import { PLATFORMS, toolsFor } from './helpers.ts';
 import { DebianArchive, hostLibraries } from './libraries.ts';
 import { releaseNotes } from './notes.ts';
-import { billOfMaterials, hostNodeFolder, licenceTexts, partsOf } from './parts.ts';
+import { billOfMaterials, licenceTexts, partsOf } from './parts.ts';
 import { download, isInstalled, pack, run, say, temporaryFolder } from './run.ts';
 
 const USAGE = `usage: scripts/release.sh vX.Y.Z           every file of a release, in dist/
@@ -41,7 +41,7 @@ async function buildHost(): Promise<void> {
   if (libraries === null) say('not static: that needs x86-64 or arm64, and glibc 2.34 or newer');
   const output = join(DIST, 'kv');
   buildExecutable({ platform: platformName(), node: process.execPath, libraries, output });
-  const parts = partsOf(hostNodeFolder(), compilerVersion(), libraries);
+  const parts = partsOf(join(process.execPath, '../..'), compilerVersion(), libraries);
   fs.writeFileSync(`${output}-licenses.txt`, licenceTexts(parts));
   console.log('dist/kv');
 }
@@ -69,7 +69,7 @@ async function buildRelease(version: string, isChecked: boolean): Promise<void> 
   say('building the npm package');
   await buildContents(platforms);
   // These serve only a clone. npm would warn users about the script `prepare`.
-  run('npm', ['pkg', 'delete', 'scripts', 'allowScripts', 'devDependencies']);
+  run('npm', ['pkg', 'delete', 'scripts', 'devDependencies']);
   await pack(['--ignore-scripts'], output);
   say('building the executables and their archive');
   await buildBinaries(version, work.path, output);

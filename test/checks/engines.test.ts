@@ -7,7 +7,7 @@ import { ENTRY, writeBundle } from '../../scripts/engines/bundle.ts';
 import { chromiumEngine } from '../../scripts/engines/chromium-engine.ts';
 import { compareAnswers } from '../../scripts/engines/compare.ts';
 import { EngineMissing } from '../../scripts/engines/engine.ts';
-import { nodeEngine } from '../../scripts/engines/node-engine.ts';
+import { NODE_ENGINE } from '../../scripts/engines/node-engine.ts';
 import { report, runAll } from '../../scripts/engines/run-all.ts';
 import type { EngineAnswer, EngineOrder } from '../../scripts/engines/simulator.ts';
 
@@ -19,7 +19,7 @@ const folder = mkdtempSync(join(tmpdir(), 'apex-engines-'));
 
 /** Runs the bundle and the sources. Returns the comparison's lines and exit code. */
 async function compareWith(bundle: string): Promise<{ exit: number; text: string }> {
-  const engine = await nodeEngine(process.execPath);
+  const engine = NODE_ENGINE;
   const engineRuns = [
     { engine, module: ENTRY },
     { engine, module: bundle },

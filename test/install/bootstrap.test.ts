@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-const BROKEN_NODE = '#!/bin/sh\nexit 127\n';
 const STARTED = { status: 0, stdout: expect.stringContaining('started') };
 
 let root: string;
@@ -26,15 +25,14 @@ function run(line: string) {
   return spawnSync(line, { cwd: root, env, shell: true, encoding: 'utf8' });
 }
 
-/** Writes a project with one dev package, which provides `command`. */
-function writeProject(command: string, script: string): void {
+/** Writes a project with one dev package. */
+function writeProject(): void {
   const { scripts } = JSON.parse(fs.readFileSync('package.json', 'utf8'));
   const project = { type: 'module', scripts, devDependencies: { tool: 'file:tool' } };
   write('package.json', JSON.stringify(project));
   write('.npmrc', 'install-links=true\naudit=false\nupdate-notifier=false\n');
-  const tool = { name: 'tool', version: '1.0.0', bin: { [command]: 'run' } };
+  const tool = { name: 'tool', version: '1.0.0' };
   write('tool/package.json', JSON.stringify(tool));
-  write('tool/run', script);
   expect(run('npm install --package-lock-only --ignore-scripts')).toMatchObject({ status: 0 });
 }
 
@@ -49,7 +47,7 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(root, { recursive: true }));
 
 test('with NODE_ENV=production, npm start installs once, dev packages included', () => {
-  writeProject('tool', '');
+  writeProject();
   expect(run('npm start')).toMatchObject(STARTED);
   expect(fs.existsSync(join(root, 'node_modules/tool'))).toBe(true);
   expect(run('npm start')).toMatchObject({
@@ -59,7 +57,7 @@ test('with NODE_ENV=production, npm start installs once, dev packages included',
 });
 
 test('an install without dev packages is enough to start, and the tests complete it', () => {
-  writeProject('tool', '');
+  writeProject();
   write('node_modules/.package-lock.json', '{"packages":{}}');
   write('build/kv', 'an outdated launcher');
   expect(run('node scripts/start.mjs')).toMatchObject({ ...STARTED, stderr: '' });
@@ -68,21 +66,19 @@ test('an install without dev packages is enough to start, and the tests complete
   expect(fs.existsSync(join(root, 'node_modules/tool'))).toBe(true);
 });
 
-test("npm scripts use the machine's Node where the packaged one cannot run", () => {
-  writeProject('node', BROKEN_NODE);
-  expect(run('npm ci --include=dev')).toMatchObject({ status: 0 });
-  expect(fs.existsSync(join(root, 'node_modules/.bin/node'))).toBe(false);
-  // As in a tree that was installed on another machine.
-  write('node_modules/.bin/node', BROKEN_NODE);
-  expect(run('npm start')).toMatchObject(STARTED);
-});
-
-test("the launcher falls back on the machine's Node, or says that it is too old", () => {
-  write('node_modules/.bin/node', BROKEN_NODE);
-  expect(run('bin/kv')).toMatchObject(STARTED);
-  write('bin/node', '#!/bin/sh\necho v20.1.0\n');
-  expect(run('bin/kv')).toMatchObject({
-    status: 1,
-    stderr: expect.stringContaining('needs Node 24 or newer, found v20.1.0'),
-  });
-});
+test.each(['npm start', 'npm test', 'npm install', 'bin/kv', 'bin/apex-kv.cjs'])(
+  '%s says that Node is too old',
+  (line) => {
+    writeProject();
+    const disguise = `Object.defineProperty(process, 'version', { value: 'v24.1.0' });
+      Object.defineProperty(process.versions, 'node', { value: '24.1.0' });`;
+    write('old.cjs', disguise);
+    const old = `[ "$1" != --version ] || exec echo v24.1.0
+      exec '${process.execPath}' --require '${root}/old.cjs' "$@"`;
+    write('bin/node', `#!/bin/sh\n${old}\n`);
+    expect(run(line)).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('needs Node 26 or newer, found v24.1.0'),
+    });
+  },
+);

@@ -29,12 +29,15 @@ function write(folder: string, name: string, text: string): void {
 }
 
 write('bin', 'kv', readFileSync('bin/kv', 'utf8'));
-write('node_modules/.bin', 'node', '#!/bin/sh\nfor word in "$@"; do echo "$word"; done\n');
+const ANSWER_VERSION = '[ "$1" != --version ] || exec echo v26.0.0';
+write('path', 'node', `#!/bin/sh\n${ANSWER_VERSION}\nfor word in "$@"; do echo "$word"; done\n`);
+const { PATH } = process.env;
+const withFakeNode = { ...process.env, PATH: `${join(root, 'path')}:${PATH}` };
 symlinkSync(kv, join(root, 'link'));
 afterAll(() => rmSync(root, { recursive: true }));
 
 const allGiven = (path: string, args: readonly string[], NODE_OPTIONS = ''): string[] =>
-  execFileSync(path, args, { encoding: 'utf8', env: { ...process.env, NODE_OPTIONS } })
+  execFileSync(path, args, { encoding: 'utf8', env: { ...withFakeNode, NODE_OPTIONS } })
     .trimEnd()
     .split('\n');
 
@@ -99,7 +102,7 @@ describe("a clone's bundle", () => {
   }
 
   function runs(...args: string[]): string[] {
-    execFileSync(kv, args);
+    execFileSync(kv, args, { env: withFakeNode });
     return takeCalls();
   }
 
@@ -120,8 +123,8 @@ describe("a clone's bundle", () => {
     write('node_modules/rolldown', 'package.json', '');
     write('scripts/package', 'bundle.sh', readFileSync('scripts/package/bundle.sh', 'utf8'));
     write('scripts/package', 'bundle.ts', `touch '${bundle}'`);
-    const node = `#!/bin/sh\necho "$*" >> '${calls}'\n[ "$1" != '${bundler}' ] || . "$1"\n`;
-    write('node_modules/.bin', 'node', node);
+    const node = [`echo "$*" >> '${calls}'`, ANSWER_VERSION, `[ "$1" != '${bundler}' ] || . "$1"`];
+    write('path', 'node', `#!/bin/sh\n${node.join('\n')}\n`);
     settle();
   });
 
@@ -166,7 +169,9 @@ describe("a clone's bundle", () => {
     // The build lasts until all three launchers have asked Node for its version.
     const wait = `until [ "$(grep -c -e --version '${calls}')" = 3 ]; do sleep 0.05; done`;
     write('scripts/package', 'bundle.ts', `${wait}; sleep 0.2; touch '${bundle}'`);
-    await Promise.all([1, 2, 3].map(() => promisify(execFile)(kv, ['serve'])));
+    await Promise.all(
+      [1, 2, 3].map(() => promisify(execFile)(kv, ['serve'], { env: withFakeNode })),
+    );
     expect(takeCalls()).toEqual([bundler, bundle, bundle, bundle]);
   });
 

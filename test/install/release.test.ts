@@ -32,7 +32,7 @@ test.each([
 });
 
 test('the bill of materials has each part once, with the locked version of every dependency', () => {
-  const bill = JSON.parse(billOfMaterials('1.2.3', partsOf(null, '12.2.0', null)));
+  const bill = JSON.parse(billOfMaterials('1.2.3', partsOf('.', '16.2.0', null)));
   const purls: string[] = bill.components.map(({ purl }: { purl: string }) =>
     decodeURIComponent(purl),
   );

@@ -70,7 +70,7 @@ interface Ffi {
   dlopen(path: string, signatures: object): { functions: { malloc_trim(pad: bigint): number } };
 }
 
-/** Without the native helper, Node 26 can call glibc itself. */
+/** Without the native helper, Node can call glibc itself. */
 function foreignTrim(): () => void {
   try {
     const ffi = withoutWarnings(() => process.getBuiltinModule('node:ffi')) as unknown as Ffi;
@@ -79,7 +79,7 @@ function foreignTrim(): () => void {
     trim();
     return trim;
   } catch {
-    // This Node has no such module, or the C library is another one.
+    // This Node was built without the module, or the C library is another one.
     return () => {};
   }
 }

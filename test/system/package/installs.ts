@@ -1,8 +1,7 @@
 /**
  * Installs an npm package and uses it (docs/internals/releasing.md).
  *
- * An install uses npm 12 without scripts, in an empty folder, with no compiler on the PATH. The
- * short size installs only on the oldest Node.
+ * An install uses npm 12 without scripts, in an empty folder, with no compiler on the PATH.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -26,13 +25,6 @@ const SYSTEM_TOOLS = ['sh', 'dirname', 'readlink', 'git', 'basename', 'sed', 'un
 /** Undefined: the default of `kv --test`. */
 const SELF_TEST_SEEDS = SIZE === 'large' ? undefined : sized(1, 2);
 
-const nodeOf = (major: number) =>
-  shared(async ({ folder }) =>
-    join(await download(`node-linux-${process.arch}@${major}`, folder), 'bin/node'),
-  );
-
-const [tooOldNode, oldestNode] = [nodeOf(20), nodeOf(24)];
-const ownNode = async () => process.execPath;
 const npm = shared(async ({ folder }) => join(await download('npm@12', folder), 'bin/npm-cli.js'));
 
 export function environmentWith(fixture: Fixture, node: string): NodeJS.ProcessEnv {
@@ -51,61 +43,54 @@ export interface Source {
   readonly isPacked: boolean;
 }
 
-const installedOn = (nodeAt: () => Promise<string>, { spec, isPacked }: Source) =>
-  shared(async (fixture) => {
-    const [node, cli, wanted] = await Promise.all([nodeAt(), npm(), spec()]);
-    const cwd = join(fixture.folder, 'a project');
-    fs.mkdirSync(cwd);
-    const env = environmentWith(fixture, node);
-    const flags = ['--prefix', '.', '--ignore-scripts', '--allow-git=root', '--no-audit'];
-    await start(node, [cli, 'install', ...flags, wanted], { cwd, env });
-    return { node, command: [join(cwd, 'node_modules/.bin/kv')] as const, cwd, env, isPacked };
-  });
+async function install(fixture: Fixture, { spec, isPacked }: Source) {
+  const [cli, wanted] = await Promise.all([npm(), spec()]);
+  const cwd = join(fixture.folder, 'a project');
+  fs.mkdirSync(cwd);
+  const env = environmentWith(fixture, process.execPath);
+  const flags = ['--prefix', '.', '--ignore-scripts', '--allow-git=root', '--no-audit'];
+  await start(process.execPath, [cli, 'install', ...flags, wanted], { cwd, env });
+  return { command: [join(cwd, 'node_modules/.bin/kv')] as const, cwd, env, isPacked };
+}
 
 export function installTests(source: Source): void {
-  const oldest = installedOn(oldestNode, source);
-  const installs = new Map([['Node 24', oldest]]);
-  if (SIZE !== 'short') installs.set("the project's Node", installedOn(ownNode, source));
+  const installed = shared((fixture) => install(fixture, source));
 
-  for (const [name, installed] of installs) {
-    systemTest(`cluster: three nodes serve on ${name}`, async (fixture) =>
-      exerciseCluster(fixture, await installed()),
-    );
-  }
-  systemTest('refusal: Node 20 is too old', async (fixture) => {
-    const env = environmentWith(fixture, await tooOldNode());
-    const refusal = spawnSync((await oldest()).command[0], { env, encoding: 'utf8' });
-    assert.match(refusal.stderr, /^kv: needs Node 24 or newer, found v20\./);
+  systemTest('cluster: three nodes serve', async (fixture) =>
+    exerciseCluster(fixture, await installed()),
+  );
+  systemTest('refusal: Node 24 is too old', async (fixture) => {
+    const folder = await download(`node-linux-${process.arch}@24`, fixture.folder);
+    const env = environmentWith(fixture, join(folder, 'bin/node'));
+    const { cwd } = await installed();
+    for (const name of ['kv', 'apex-kv']) {
+      const refusal = spawnSync(join(cwd, 'node_modules/.bin', name), { env, encoding: 'utf8' });
+      assert.match(refusal.stderr, /^kv: needs Node 26 or newer, found v24\./);
+    }
   });
   // `kv status` waits only two seconds, so this test must not share the cores with the simulators.
   if (source.isPacked) {
-    systemTest('portable: it works without the tools of Linux', async () => {
-      const { node, cwd } = await oldest();
-      await exercisePortable(node, cwd);
-    });
+    systemTest('portable: it works without the tools of Linux', async () =>
+      exercisePortable(process.execPath, (await installed()).cwd),
+    );
   }
   describe('side by side', { concurrency: true }, () => {
-    for (const [name, installed] of installs) {
-      systemTest(`self-test: it passes on ${name}`, async () =>
-        exerciseSelfTest(await installed(), SELF_TEST_SEEDS),
-      );
-      systemTest(`simulator: it runs as in a clone, and finds a mutant, on ${name}`, async () =>
-        exerciseSimulator(await installed()),
-      );
-      systemTest(`test-server: it serves on ${name}`, async () =>
-        exerciseTestServer(await installed()),
-      );
-      if (!source.isPacked) continue;
-      systemTest(`library: the manual's examples run on ${name}`, async () => {
-        const { node, cwd } = await installed();
-        await exerciseLibrary(node, cwd, installed === oldest);
-      });
-    }
+    systemTest('self-test: it passes', async () =>
+      exerciseSelfTest(await installed(), SELF_TEST_SEEDS),
+    );
+    systemTest('simulator: it runs as in a clone, and finds a mutant', async () =>
+      exerciseSimulator(await installed()),
+    );
+    systemTest('test-server: it serves', async () => exerciseTestServer(await installed()));
+    if (!source.isPacked) return;
+    systemTest("library: the manual's examples run", async () =>
+      exerciseLibrary((await installed()).cwd),
+    );
   });
 }
 
-/** Runs the examples of the page on testing. Their types do not depend on the Node. */
-async function exerciseLibrary(node: string, cwd: string, checksTypes: boolean): Promise<void> {
+/** Runs the examples of the page on testing. */
+async function exerciseLibrary(cwd: string): Promise<void> {
   const page = fs.readFileSync('docs/develop/testing.md', 'utf8');
   const examples = page.matchAll(/^```ts\n(.*?)^```/gms);
   const files = [...examples].map(([, source], at) => {
@@ -115,6 +100,6 @@ async function exerciseLibrary(node: string, cwd: string, checksTypes: boolean):
   assert.notEqual(files.length, 0);
   const types = ['--typeRoots', resolve('node_modules/@types'), '--types', 'node'];
   const settings = ['--noEmit', '--strict', '--module', 'nodenext', '--lib', 'esnext', ...types];
-  if (checksTypes) await start(resolve('node_modules/.bin/tsc'), [...settings, ...files], { cwd });
-  for (const file of files) await start(node, [file], { cwd, timeout: 120_000 });
+  await start(resolve('node_modules/.bin/tsc'), [...settings, ...files], { cwd });
+  for (const file of files) await start(process.execPath, [file], { cwd, timeout: 120_000 });
 }

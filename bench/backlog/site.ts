@@ -1,0 +1,55 @@
+/** The benchmark's nodes: their memory limit, their peaks, and their files in the page cache. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { attempt } from '../../src/base/attempt.ts';
+import { residentBytesMax } from '../../test/system/storms/figures.ts';
+import { type Nodes, start } from '../driver/contestant.ts';
+import { counterOf, KV, metricsOf, type NodesOptions, nodes } from '../driver/nodes.ts';
+import { outputOf } from '../driver/processes.ts';
+import { sum } from '../driver/rounds.ts';
+import { MIB } from './figures.ts';
+
+/** A start or a catch-up of the full size may take long on a busy machine. This only catches hangs. */
+export const READY_WITHIN_MS = 30 * 60_000;
+const LOOK_EVERY_MS = 100;
+
+/** The nodes get no quota, and no flag but their memory limit and those in `options`. */
+export const startNodes = (memoryMib: number, { flags = [], ...options }: NodesOptions = {}) =>
+  start(nodes('backlog', { ...options, flags: ['--memory-limit', `${memoryMib}MiB`, ...flags] }));
+
+/** The highest peak of the resident set among the processes that run now. */
+export const peakMibOf = ({ cluster }: Nodes): number =>
+  Math.max(...cluster.members.map(({ process }) => residentBytesMax(process!.pid))) / MIB;
+
+export const metricOf = async (server: Nodes, name: string): Promise<number> =>
+  counterOf(await metricsOf(server), name);
+
+export const filesOf = ({ cluster }: Nodes): string[] =>
+  cluster.ids.flatMap((id) => {
+    const directory = cluster.directory(id);
+    return readdirSync(directory).map((name) => join(directory, name));
+  });
+
+/** A node may remove a file at any time. */
+export const mibOf = (files: readonly string[]): number =>
+  sum(files.map((file) => statSync(file, { throwIfNoEntry: false })?.size ?? 0)) / MIB;
+
+/** Makes the kernel forget the cached pages of the files. GNU dd does that without root. */
+export async function dropCachedPages(files: readonly string[]): Promise<void> {
+  const drop = 'dd if="$file" iflag=nocache count=0 status=none || [ ! -e "$file" ] || exit';
+  await outputOf('sh', ['-c', `for file; do ${drop}; done`, 'sh', ...files]);
+}
+
+/** Runs a command of `kv` that must succeed. Returns the peak of its resident set, up to its last 100 ms. */
+export async function peakMibOfTool(...args: string[]): Promise<number> {
+  const child = spawn(KV, args, { stdio: ['ignore', process.stderr, process.stderr] });
+  let bytes = 0;
+  const timer = setInterval(() => {
+    bytes = Math.max(bytes, attempt(() => residentBytesMax(child.pid!)) ?? 0);
+  }, LOOK_EVERY_MS);
+  const [status] = await once(child, 'exit').finally(() => clearInterval(timer));
+  if (status !== 0) throw new Error(`kv ${args.join(' ')} has ended with status ${status}`);
+  return bytes / MIB;
+}

@@ -5,11 +5,15 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import * as inspect from '../cli/inspect/command.ts';
 import * as recover from '../cli/recover.ts';
 import { runCaptured } from '../cli/testing/captured.ts';
+import { latin1Bytes } from '../core/commands/arguments.ts';
+import { recordAt } from '../core/engine/stored-records.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { until } from '../runtime/testing/cluster.ts';
+import { opener } from './contents.ts';
 import { replicaAt } from './replica.ts';
 import { SCRATCH } from './replica-values.ts';
 import { nextEntry } from './restore/settling.ts';
+import { editsOf, imageOf } from './standby/edits.ts';
 import { recover as recoverFrom } from './survivors.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
 import { numbers, start } from './testing/standby-stage.ts';
@@ -129,6 +133,21 @@ test('a standby follows cold data', async () => {
     expect(await differences()).toEqual([]);
   }
   expect(target.members[0]!.daemon.node.state.groups[0]!.store.tables[0]!.keys).toBe(2 * KEYS + 12);
+});
+
+test('a standby finds the changes of a large list without reading its other elements', async () => {
+  const replica = await replayed(await (await coldNode()).backUp());
+  const { state } = replica;
+  const key = latin1Bytes('list');
+  const list = () => opener(state)(recordAt(state, 0, key)!);
+  const [readsBefore, before] = [state.slab.cold.reads, imageOf(list())!];
+  replica.apply(nextEntry(state, ['LSET', 'list', '7', textOf('new')]));
+  const readsOfEntry = state.slab.cold.reads - readsBefore;
+  const edits = [...editsOf(key, list(), before, imageOf(list(), before)!)!];
+  expect(edits).toEqual([['FOLLOW', 'SPLICE', key, 7, 1, latin1Bytes(textOf('new'))]]);
+  expect(state.slab.cold.stubs).toBeGreaterThan(4 * KEYS);
+  expect(readsOfEntry).toBeLessThanOrEqual(1);
+  expect(state.slab.cold.reads - readsBefore).toBe(readsOfEntry);
 });
 
 test('scratch files stay within a few times the data, although old values are scattered in them', async () => {

@@ -26,8 +26,12 @@ import { BackupError, damaged } from './failure.ts';
 import { readAt } from './spooled-pages.ts';
 
 const MIB = 1024 * 1024;
-/** The budget of all groups together, and the least size of a full scratch file. Tests lower them. */
-export const SCRATCH = { budgetBytes: 64 * MIB, fileBytes: 64 * MIB };
+/** The budget of all groups together, and the least sizes of a full scratch file and of its values. Tests lower them. */
+export const SCRATCH = {
+  budgetBytes: 64 * MIB,
+  fileBytes: 64 * MIB,
+  valueBytesMin: NODE_DEFAULTS.coldValueBytesMin,
+};
 const PIECE_BYTES = MIB;
 /** Files grow with the data, so that they need few descriptors. An offset has 32 bits. */
 const FILES_WANTED = 64;
@@ -84,7 +88,7 @@ export class ReplicaValues {
     // A lap visits the keys too, so laps become rarer as those grow.
     const growthMax = Math.max(SCRATCH.budgetBytes / groups, this.#lowBytes / 8);
     if (usedBytes - this.#lowBytes < growthMax) return;
-    const valueBytesMin = NODE_DEFAULTS.coldValueBytesMin;
+    const { valueBytesMin } = SCRATCH;
     const limits = { valueBytesMin, bytesMax: PIECE_BYTES, visitsMax: Number.POSITIVE_INFINITY };
     try {
       if (loading === null) this.#collectGarbage();

@@ -24,14 +24,14 @@ export interface Image {
 }
 
 /** Returns null for a small collection or a value of a whole type, which is rewritten after each change. */
-export function imageOf(collection: Collection): Image | null {
+export function imageOf(collection: Collection, before?: Image): Image | null {
   const { type, cells, sequences, expiring } = collection;
   const added = dataTypeNamed(type.name);
   if (added?.form === 'whole' || sequences.every(({ isSmall }) => isSmall)) return null;
   return {
     type: type.code,
-    cells: leavesOf(cells),
-    deadlines: expiring === null ? [] : leavesOf(sequences[1]!),
+    cells: leavesOf(cells, before?.cells),
+    deadlines: expiring === null ? [] : leavesOf(sequences[1]!, before?.deadlines),
     stream: type.code === TYPE.STREAM ? streamImageOf(collection) : null,
     head: added?.chunksWith(collection, [])[0] ?? null,
   };

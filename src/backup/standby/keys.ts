@@ -183,7 +183,8 @@ export class MirroredKeys {
       return yield* commandsOf({ key, value, expiresAt });
     }
     const [name, value] = [latin1(key), this.#open(record)];
-    const [before, after] = [this.#images.get(name), imageOf(value)];
+    const before = this.#images.get(name);
+    const after = imageOf(value, before);
     if (after === null) this.#images.delete(name);
     else this.#images.set(name, after);
     // A key that has lost an element is written again, which shows whether it still has that.

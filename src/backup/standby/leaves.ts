@@ -2,18 +2,16 @@
  * Finds what has changed in a large sequence of cells. An image has the text of each leaf of its tree.
  * A change touches few leaves, so only their cells are decoded and compared.
  */
-import { createHash } from 'node:crypto';
-import { getU16 } from '../../base/bytes.ts';
-import { type Cells, type Span, viewOf } from '../../core/commands/collection.ts';
-import {
-  KEY_IS_BLOB,
-  KEY_LENGTH,
-  PAGED_PARTS_BYTES_MAX,
-  VALUE_IS_BLOB,
-} from '../../core/engine/collections/page.ts';
+import { getU16, getU32 } from '../../base/bytes.ts';
+import type { Cells, Span } from '../../core/commands/collection.ts';
+import { newPart, type Part } from '../../core/engine/collections/cursor.ts';
+import { KEY_IS_BLOB, KEY_LENGTH, VALUE_IS_BLOB } from '../../core/engine/collections/page.ts';
 import type { Sequence } from '../../core/engine/collections/sequence.ts';
+import { recordRevision } from '../../core/engine/table/record.ts';
 
 export interface Leaf {
+  /** The version of its page. It is empty for a small sequence, which has no page. */
+  readonly version: string;
   readonly count: number;
   /**
    * The size of each cell's header in `text`, which holds the cells' bytes. If it is 0, `text`
@@ -23,37 +21,57 @@ export interface Leaf {
   readonly text: string;
 }
 
-/** A cell's key and value, with one character for each byte. A long value is replaced by its hash. */
+/** A cell's key and value, with one character for each byte. A long value is replaced by its version. */
 type Cell = readonly [key: string, value: string];
 
 export const textOf = ({ source, at, bytes }: Span): string =>
   Buffer.from(source.buffer, source.byteOffset + at, bytes).toString('latin1');
 
-/** The leaves that hold the first `wanted` cells. */
-export function leavesOf(cells: Cells, wanted = cells.count): Leaf[] {
+/** The leaves that hold the first `wanted` cells. Those of `before` whose page has not changed are reused. */
+export function leavesOf(cells: Cells, before: readonly Leaf[] = [], wanted = cells.count): Leaf[] {
   const cursor = cells as Sequence;
+  const known = new Map(before.map((leaf) => [leaf.version, leaf]));
   const leaves: Leaf[] = [];
-  for (let rank = 0; rank < wanted && cursor.seek(rank); rank += leaves.at(-1)!.count) {
-    const { leaf, start, end, headBytes } = cursor;
-    let [count, flags] = [0, 0];
-    for (let at = start; at < end; at += getU16(leaf, at), count++) flags |= getU16(leaf, at + 2);
-    // A blob can change although the leaf that names it does not.
-    if ((flags & (KEY_IS_BLOB | VALUE_IS_BLOB)) === 0) {
-      const text = textOf({ source: leaf, at: start, bytes: end - start });
-      leaves.push({ count, headBytes, text });
-    } else leaves.push({ count, headBytes: 0, text: JSON.stringify(read(cursor, count)) });
+  for (let rank = 0; rank < wanted; rank += leaves.at(-1)!.count) {
+    cursor.moveTo(rank);
+    const version = cursor.isSmall ? '' : versionAt(cursor, cursor.addresses[cursor.depth]!);
+    leaves.push((version && known.get(version)) || leafAt(cursor, version));
   }
   return leaves;
 }
 
-function read(cells: Cells, count: number): Cell[] {
-  return Array.from({ length: count }, (_, n) => {
-    if (n > 0) cells.next();
-    const { key, value } = cells;
-    if (value.bytes <= PAGED_PARTS_BYTES_MAX) return [textOf(key), textOf(value)];
-    // No value in a leaf has such a character.
-    return [textOf(key), `∑${createHash('sha256').update(viewOf(value)).digest('base64')}`];
-  });
+function leafAt(cursor: Sequence, version: string): Leaf {
+  const { leaf, start, end, headBytes } = cursor;
+  let [count, flags] = [0, 0];
+  for (let at = start; at < end; at += getU16(leaf, at), count++) flags |= getU16(leaf, at + 2);
+  if ((flags & (KEY_IS_BLOB | VALUE_IS_BLOB)) !== 0)
+    return { version, count, headBytes: 0, text: JSON.stringify(read(cursor)) };
+  const text = textOf({ source: leaf, at: start, bytes: end - start });
+  return { version, count, headBytes, text };
+}
+
+/** The cells of the cursor's leaf. It reads no value that is a blob, because that may lie in a file. */
+function read(cursor: Sequence): Cell[] {
+  const { leaf, start, end, headBytes, space } = cursor;
+  const [cells, key]: [Cell[], Part] = [[], newPart()];
+  for (let at = start; at < end; at += getU16(leaf, at)) {
+    const flags = getU16(leaf, at + 2);
+    const valueAt = at + headBytes + (flags & KEY_LENGTH);
+    cursor.readKey(key, leaf, at);
+    // No value in a leaf has a character above 255.
+    const value =
+      (flags & VALUE_IS_BLOB) === 0
+        ? textOf({ source: leaf, at: valueAt, bytes: at + getU16(leaf, at) - valueAt })
+        : `∑${versionAt(cursor, space.pages.addressOf(getU32(leaf, valueAt)))}`;
+    cells.push([textOf(key), value]);
+  }
+  return cells;
+}
+
+/** Names the content of a page or a blob. Ids are reused, but each entry that writes one gives it a new revision. */
+function versionAt({ space: { pages } }: Sequence, address: number): string {
+  const { slab } = pages;
+  return `${pages.idAt(address)}:${recordRevision(slab.blocks.viewAt(address), slab.offsetAt(address))}`;
 }
 
 function cellsIn({ headBytes, text }: Leaf): Cell[] {

@@ -2,6 +2,7 @@
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordAt } from '../../core/engine/stored-records.ts';
+import { HEAD_ONLY } from '../../core/engine/table/record.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
@@ -29,7 +30,7 @@ export async function leftoversOf(
     for await (const keys of keysOf(target, 'all')) {
       for (const key of keys) {
         const group = groupOf(key);
-        const isGone = recordAt(states[group]!, database, key) === null;
+        const isGone = recordAt(states[group]!, database, key, HEAD_ONLY) === null;
         if (isGone) leftovers[group]![database]!.gone.push(key.slice());
       }
       seen += keys.length;

@@ -14,6 +14,7 @@ import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordAt } from '../../core/engine/stored-records.ts';
+import { HEAD_ONLY } from '../../core/engine/table/record.ts';
 import type { Holding, LostItem } from '../../core/features/holding.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import type { Revisions } from '../../core/switch-over/history.ts';
@@ -65,7 +66,8 @@ const KEYS: Finder = {
     for (const [group, state] of old.entries()) {
       const isLost: KeyFilter = (database, bytes, from, to) => {
         const key = bytes.subarray(from, to);
-        return recordAt(state, database, key)!.revision > shared[group]!.revision || isTooLong(key);
+        const { revision } = recordAt(state, database, key, HEAD_ONLY)!;
+        return revision > shared[group]!.revision || isTooLong(key);
       };
       for (const item of itemsOf(state, state.logTime, isLost)) if (!item.isLeased) yield item;
       for (const { stage, lostWrites } of HOLDINGS) {
@@ -77,8 +79,8 @@ const KEYS: Finder = {
     const ring = ringOf(old[0]!.settings!);
     const isRemoved: KeyFilter = (database, bytes, from, to) => {
       const key = bytes.subarray(from, to);
-      if (recordAt(active, database, key)!.revision > opened.revision) return false;
-      return recordAt(old[ring.ownerOf(key, 0, key.length)]!, database, key) === null;
+      if (recordAt(active, database, key, HEAD_ONLY)!.revision > opened.revision) return false;
+      return recordAt(old[ring.ownerOf(key, 0, key.length)]!, database, key, HEAD_ONLY) === null;
     };
     for (const { database: db, key, isLeased } of itemsOf(active, active.logTime, isRemoved)) {
       const isUnverified = unverified.includes(ring.ownerOf(key, 0, key.length));

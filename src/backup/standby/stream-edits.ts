@@ -79,7 +79,7 @@ export function streamImageOf(stream: Collection): StreamImage {
     isSound: hasSoundCounters(stream),
     groups: new Map(groups),
     pending: leavesOf(stream.sequences[3]!),
-    messages: leavesOf(stream.sequences[4]!, new Producers(stream).namedRanks().to),
+    messages: leavesOf(stream.sequences[4]!, [], new Producers(stream).namedRanks().to),
   };
 }
 

@@ -14,10 +14,10 @@ export function* recordsOf(table: Table, isHeadOnly = false): Generator<RecordVi
 }
 
 /** Returns the key's record even if it has expired, or null. */
-export function recordAt({ tables }: StoreState, database: number, key: Uint8Array) {
-  const table = tables.find((it) => it.database === database);
+export function recordAt(state: StoreState, database: number, key: Uint8Array, isHeadOnly = false) {
+  const table = state.tables.find((it) => it.database === database);
   if (table === undefined || !table.locate(key, 0, key.length)) return null;
-  const record = newRecordView();
-  readRecord(table.slab.bytesAt(table.address), table.slab.offsetAt(table.address), record);
+  const [record, { slab, address }] = [newRecordView(), table];
+  readRecord(slab.bytesAt(address), slab.offsetAt(address), record, isHeadOnly);
   return record;
 }

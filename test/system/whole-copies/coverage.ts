@@ -3,6 +3,8 @@ import { DATA_TYPES, HOLDINGS } from '../../../src/core/apply/features.ts';
 
 export const LIMITS = [
   'a full quota',
+  'values on disk',
+  'values in scratch files',
   'maxmemory',
   'the indexing of one request',
   'the words of one document',

@@ -6,6 +6,8 @@ import type { Edit } from '../../../sim/mutants/mutant.ts';
 export const PAGE = 48;
 /** A document with more different words stays out of its index. */
 export const TERMS_MAX = 400;
+/** In a cold seed, values of this size leave the memory of nodes and tools. */
+export const COLD_BYTES_MIN = 8;
 
 // biome-ignore format: a table
 const LIMITS: readonly (readonly [file: string, name: string, usual: string, small: string | number])[] = [

@@ -23,6 +23,8 @@ const planOf = (seed: number): TrialPlan => ({
   route: ROUTES[seed % ROUTES.length]!,
   isIntoSeveral: seed % 2 === 1,
   mix: MIXES[Math.floor(seed / ROUND_SEEDS) % MIXES.length]!,
+  // Five and the number of routes have no common divisor, so every route has cold seeds.
+  isCold: seed % 5 === 0 || seed % 5 === 3,
 });
 
 const cellOf = ({ route, isIntoSeveral }: TrialPlan): string =>
@@ -44,7 +46,7 @@ async function runSeed(seed: number, coverage: Coverage): Promise<boolean> {
     () => null,
     (error: Error) => error,
   );
-  const facts = `${plan.mix} features${trial.isTight ? ', a full quota' : ''}`;
+  const facts = `${plan.mix} features${trial.isTight ? ', a full quota' : ''}${plan.isCold ? ', cold' : ''}`;
   const { user, system } = process.cpuUsage(before);
   const ofTools = trial.runs.reduce((sum, it) => sum + it.cpuMicros, 0);
   const [here, there] = [user + system, ofTools].map((it) => (it / 1e6).toFixed(1));
@@ -59,6 +61,7 @@ async function runSeed(seed: number, coverage: Coverage): Promise<boolean> {
     console.log(`  replay  npm run check -- whole-copies --seed ${seed}`);
   } else {
     const cell = cellOf(plan);
+    if (trial.runs.some((it) => it.coldReads > 0)) notes.limits.add('values in scratch files');
     coverage.add([cell, ...notes.limits, ...trial.contents]);
     coverage.add([...notes.features].flatMap((it) => [`the feature ${it}`, `${cell} with ${it}`]));
   }

@@ -17,6 +17,8 @@ export interface Run {
   /** It is null while the command runs. */
   status: number | null;
   cpuMicros: number;
+  /** The number of times that it has read a value from a file. */
+  coldReads: number;
   /** It rejects if the command crashes or hangs. */
   readonly ended: Promise<Run>;
   /** Sends SIGTERM, and waits for the end. */
@@ -36,7 +38,7 @@ function newChild(): ChildProcess {
   });
 }
 
-export function start(...args: string[]): Run {
+export function start(args: readonly string[], isCold: boolean): Run {
   const child = idle.pop() ?? newChild();
   const { promise, resolve, reject } = Promise.withResolvers<Run>();
   const stop = () => {
@@ -48,6 +50,7 @@ export function start(...args: string[]): Run {
     text: '',
     status: null,
     cpuMicros: 0,
+    coldReads: 0,
     ended: promise,
     stop,
   };
@@ -67,12 +70,13 @@ export function start(...args: string[]): Run {
     if (busy.delete(child)) idle.unshift(child);
     run.status = message.status;
     run.cpuMicros = message.cpuMicros;
+    run.coldReads = message.coldReads;
     resolve(run);
   };
   // A seed that has failed no longer waits for its commands.
   promise.catch(() => {});
   busy.add(child);
-  child.on('exit', onExit).on('message', onMessage).send(args);
+  child.on('exit', onExit).on('message', onMessage).send({ args, isCold });
   return run;
 }
 

@@ -16,6 +16,7 @@ import {
 import { Fence } from '../../../src/transfer/follow/fence.ts';
 import { randomName } from '../../../src/transfer/switch-over/drive.ts';
 import { Client } from './client.ts';
+import { COLD_BYTES_MIN } from './edits.ts';
 
 /**
  *   one      one group
@@ -33,6 +34,8 @@ export interface SitePlan {
   readonly quotaBytes: number | null;
   /** Whether a snapshot drops the whole log, so that an importer which was away has missed entries. */
   readonly dropsLog: boolean;
+  /** Whether nearly all values lie on disk. */
+  readonly isCold: boolean;
 }
 
 export class Site {
@@ -50,7 +53,8 @@ export class Site {
     this.#members = members;
   }
 
-  static async open(folder: string, { layout, nodes, quotaBytes, dropsLog }: SitePlan) {
+  static async open(folder: string, plan: SitePlan) {
+    const { layout, nodes, quotaBytes, dropsLog, isCold } = plan;
     const groupCount = layout === 'one' ? 1 : 4;
     const spreadPrefixes = layout === 'home' ? SPREAD_PREFIXES : '';
     const named = { ...DEFAULT_SETTINGS.named, spreadPrefixes };
@@ -67,6 +71,7 @@ export class Site {
         // The nodes share this process, which may wait long for a core.
         electionTimeoutMs: nodes === 1 ? 500 : 2000,
         snapshotSliceBytes: 16 * 1024,
+        ...(isCold && { storeMemoryBytesMax: 1, coldValueBytesMin: COLD_BYTES_MIN }),
         ...(dropsLog && { trailingEntries: 0 }),
       },
     });
@@ -94,6 +99,11 @@ export class Site {
   /** What the fullest group counts towards its quota. INFO learns that of other groups only later. */
   get fullestBytes(): number {
     return Math.max(...this.#stores.map(logicalBytes));
+  }
+
+  /** The number of values that lie only on disk. */
+  get coldValues(): number {
+    return this.#stores.reduce((sum, { slab }) => sum + slab.cold.stubs, 0);
   }
 
   /** Returns a test of whether a standby has all that this site has applied by now. */

@@ -42,6 +42,8 @@ export interface TrialPlan {
   readonly route: Route;
   readonly isIntoSeveral: boolean;
   readonly mix: Mix;
+  /** Whether the nodes keep nearly all values on disk, and the tools theirs in scratch files. */
+  readonly isCold: boolean;
 }
 
 const TAGS = ['{k}', '{k}', '{a}', '{b}'];
@@ -96,7 +98,7 @@ export class Trial {
   }
 
   start(...args: string[]): Run {
-    this.runs.push(start(...args));
+    this.runs.push(start(args, this.plan.isCold));
     return this.runs.at(-1)!;
   }
 
@@ -115,7 +117,13 @@ export class Trial {
     // Three nodes cost several times as much, so few seeds have them.
     const nodes = this.choices.permille(80) && this.plan.mix === 'carried' ? 3 : 1;
     const folder = this.pathOf(`site-${this.#stores.length}`);
-    const site = await Site.open(folder, { layout, nodes, quotaBytes, dropsLog });
+    const site = await Site.open(folder, {
+      layout,
+      nodes,
+      quotaBytes,
+      dropsLog,
+      isCold: this.plan.isCold,
+    });
     this.#stores.push(new Store(site, this.notes, this.isTight));
     return this.#stores.at(-1)!;
   }
@@ -178,6 +186,10 @@ export class Trial {
   /** Draws the source's store, up to its quota if the seed is tight. */
   async draw(source: Store): Promise<void> {
     await this.fill(source);
+    if (this.plan.isCold) {
+      await until(() => source.site.coldValues > 0);
+      this.notes.limits.add('values on disk');
+    }
     const search = this.generators.find(({ name }) => name === 'search');
     const pen = new Pen(source, this.#newStream(), 'search', TAGS);
     if (search && pen.stream.permille(500)) await addUntaggedIndexes(pen);

@@ -140,7 +140,7 @@ describe('request-memory', () => {
 });
 
 test.each([
-  [8, quotaForDisk(20 * GIB, 1)],
+  [8, quotaForDisk(20 * GIB, 1, 3)],
   [7, GIB],
 ])(
   'at level %d, a new cluster on disks of 90, 20 and 50 GiB has a quota of %d',

@@ -55,7 +55,7 @@ export function judgeCluster({ self, members: all, groups = null }: ClusterExami
   const examined = members.flatMap(({ examination }) => examination ?? []);
   const { quotaBytes } = examined.find(({ settings }) => settings)?.settings ?? DEFAULT_SETTINGS;
   for (const one of examined) {
-    judgeMachine(to, { ...one, quotaBytes, groups: one.groups ?? 1 });
+    judgeMachine(to, { ...one, quotaBytes, groups: one.groups ?? 1, members: members.length });
     judgeTls(to, one.node, one.tls);
     for (const { code, detail, remedy } of one.problems) {
       to.find('NOT_READY', one.node, code === 'NOT_READY' ? detail : `${code}: ${detail}`, {

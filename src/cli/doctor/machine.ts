@@ -41,16 +41,17 @@ export async function judgeThisMachine(
   const quotaBytes =
     cluster?.quota ?? flags.settings.quota ?? defaultQuotaBytes(flags.settings.groups);
   const machine = await machineFacts(directory, syncs, memoryLimitOf(flags));
-  judgeMachine(to, { node, machine, quotaBytes, groups: shareOf(flags, cluster), storedBytes: 0 });
+  judgeMachine(to, { node, machine, quotaBytes, ...shareOf(flags, cluster), storedBytes: 0 });
   return to;
 }
 
 /** The groups that the node would hold, if they are spread evenly over it and the members. */
-function shareOf(flags: ServeFlags, cluster: VisitedCluster | null): number {
+function shareOf(flags: ServeFlags, cluster: VisitedCluster | null) {
   const groups = cluster?.groups ?? flags.settings.groups ?? 1;
   const replicas = cluster?.replicas ?? flags.settings.replicas ?? DEFAULT_POLICY.replicas;
-  const members = cluster?.members ?? flags.peers.map(({ id }) => id);
-  return Math.min(groups, Math.ceil((groups * replicas) / new Set([...members, flags.id]).size));
+  const ids = cluster?.members ?? flags.peers.map(({ id }) => id);
+  const members = new Set([...ids, flags.id]).size;
+  return { members, groups: Math.min(groups, Math.ceil((groups * replicas) / members)) };
 }
 
 /** The node would create the rest. This command leaves nothing behind. */

@@ -1,5 +1,5 @@
 /** Judges the facts about one machine. They are the same before it joins and while it runs. */
-import { DISK_QUOTAS, DISK_RESERVE_BYTES } from '../../core/default-quota.ts';
+import { DISK_RESERVE_BYTES, diskQuotasOf } from '../../core/default-quota.ts';
 import type { ClockOffset, MachineFacts, TlsFacts } from '../../operator/doctor/types.ts';
 import { fullBytesOf, MEMORY_LIMIT_BYTES_MIN } from '../../runtime/memory/rule.ts';
 import type { Diagnosis } from './findings.ts';
@@ -36,6 +36,8 @@ export interface Machine {
   readonly quotaBytes: number;
   readonly groups: number;
   readonly storedBytes: number;
+  /** The number of nodes in its cluster. */
+  readonly members: number;
 }
 
 const quotaText = ({ quotaBytes, groups }: Machine): string =>
@@ -83,7 +85,8 @@ function judgeDisk(to: Diagnosis, subject: Machine): void {
     to.find('FILE_SYSTEM_UNSAFE', node, detail, { severity: 'warning' });
   }
   // What the node stores already takes a part of that space.
-  const needed = DISK_QUOTAS * groups * quotaBytes + DISK_RESERVE_BYTES - storedBytes;
+  const needed =
+    diskQuotasOf(subject.members) * groups * quotaBytes + DISK_RESERVE_BYTES - storedBytes;
   const free = `${sizeText(freeBytes)} free`;
   if (freeBytes >= needed) to.note('disk', node, `${type}, ${free}`);
   else {

@@ -157,7 +157,7 @@ function writeFormation(
   if (node.config.takesQuotaFromDisks && featureLevel >= SINCE.memoryLimits) {
     const offers = voters.flatMap(({ id }) => node.space.offeredBytes.get(id) ?? []);
     const freeBytes = Math.min(node.ports.disk.freeBytes(), ...offers);
-    const quotaBytes = quotaForDisk(freeBytes, dataGroupCount(asked.groupCount));
+    const quotaBytes = quotaForDisk(freeBytes, dataGroupCount(asked.groupCount), voters.length);
     settings.quotaBytes = Math.max(asked.quotaBytes, quotaBytes);
   }
   formGroup(node, ensureGroup(node, CATALOG_GROUP), { settings, configuration });

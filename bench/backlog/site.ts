@@ -1,9 +1,10 @@
 /** The benchmark's nodes: their memory limit, their peaks, and their files in the page cache. */
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../src/base/attempt.ts';
+import { until } from '../../test/system/harness/cluster.ts';
 import { residentBytesMax } from '../../test/system/storms/figures.ts';
 import { type Nodes, start } from '../driver/contestant.ts';
 import { counterOf, KV, metricsOf, type NodesOptions, nodes } from '../driver/nodes.ts';
@@ -42,14 +43,44 @@ export async function dropCachedPages(files: readonly string[]): Promise<void> {
   await outputOf('sh', ['-c', `for file; do ${drop}; done`, 'sh', ...files]);
 }
 
-/** Runs a command of `kv` that must succeed. Returns the peak of its resident set, up to its last 100 ms. */
-export async function peakMibOfTool(...args: string[]): Promise<number> {
-  const child = spawn(KV, args, { stdio: ['ignore', process.stderr, process.stderr] });
-  let bytes = 0;
-  const timer = setInterval(() => {
-    bytes = Math.max(bytes, attempt(() => residentBytesMax(child.pid!)) ?? 0);
-  }, LOOK_EVERY_MS);
-  const [status] = await once(child, 'exit').finally(() => clearInterval(timer));
-  if (status !== 0) throw new Error(`kv ${args.join(' ')} has ended with status ${status}`);
-  return bytes / MIB;
+/** A command of `kv`, which must end with status 0. */
+export class Tool {
+  /** The peak of its resident set, up to its last 100 ms. */
+  readonly peakMib: Promise<number>;
+  readonly #child: ChildProcess;
+  #output = '';
+
+  constructor(...args: string[]) {
+    const child = spawn(KV, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#child = child;
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', (piece) => {
+        this.#output += piece;
+      });
+    }
+    let bytes = 0;
+    const timer = setInterval(() => {
+      bytes = Math.max(bytes, attempt(() => residentBytesMax(child.pid!)) ?? 0);
+    }, LOOK_EVERY_MS);
+    this.peakMib = once(child, 'close').then(([status]) => {
+      clearInterval(timer);
+      if (status === 0) return bytes / MIB;
+      throw new Error(`kv ${args.join(' ')} has ended with status ${status}:\n${this.#output}`);
+    });
+  }
+
+  async untilSaid(words: RegExp): Promise<void> {
+    const isOver = async () => words.test(this.#output) || this.#child.exitCode !== null;
+    await Promise.race([this.peakMib, until(`${words}`, READY_WITHIN_MS, isOver)]);
+  }
+
+  stop(): Promise<number> {
+    this.#child.kill('SIGTERM');
+    return this.peakMib;
+  }
+
+  [Symbol.dispose](): void {
+    this.peakMib.catch(() => {});
+    this.#child.kill('SIGKILL');
+  }
 }

@@ -16,9 +16,9 @@ import {
   filesOf,
   metricOf,
   peakMibOf,
-  peakMibOfTool,
   READY_WITHIN_MS,
   startNodes,
+  Tool,
 } from './site.ts';
 import { numberedValue, send } from './values.ts';
 
@@ -98,7 +98,7 @@ async function backUpAndDrain(plan: ThreeNodesPlan, count: number, file: string,
 
   await dropCachedPages(filesOf(server));
   const backUp = async (): Promise<void> => {
-    const mib = await peakMibOfTool('backup', 'create', file, '--nodes', server.cluster.nodes());
+    const mib = await new Tool('backup', 'create', file, '--nodes', server.cluster.nodes()).peakMib;
     add('peak MiB of kv backup create', mib, { most: memoryMib });
   };
   add('seconds to back up', await secondsOf(backUp));
@@ -113,7 +113,7 @@ async function restore({ memoryMib }: ThreeNodesPlan, count: number, file: strin
   await using server = await startNodes(memoryMib, { size: 3 });
   await dropCachedPages([file]);
   const run = async (): Promise<void> => {
-    const mib = await peakMibOfTool('restore', file, '--nodes', server.cluster.nodes());
+    const mib = await new Tool('restore', file, '--nodes', server.cluster.nodes()).peakMib;
     add('peak MiB of kv restore', mib, { most: memoryMib });
   };
   add('seconds to restore', await secondsOf(run));

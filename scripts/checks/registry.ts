@@ -191,6 +191,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-compare', run: 'node bench/main.ts --compare redis,etcd', programs: KUBERNETES },
   { name: 'bench-latency', run: 'node bench/main.ts --compare redis --rate 2000,20000', short: '--rounds 1 --seconds 10' },
   { name: 'bench-memory', run: 'node bench/main.ts memory', short: '' },
+  { name: 'bench-backlog', run: 'node bench/main.ts backlog', short: '--only strings,list --strings-mib 1024 --list-mib 768 --memory-mib 512' },
   { name: 'bench-throughput', run: 'node bench/main.ts throughput' },
   { name: 'bench-profile', run: 'node bench/main.ts profile', short: '' },
   { name: 'bench-disk', run: 'node bench/main.ts disk' },

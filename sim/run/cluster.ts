@@ -329,6 +329,7 @@ export class Cluster {
     this.#chronicle?.afterTurn(this.world.scheduler.nowUs(), id, node.state.groups);
     // Its turn has ended in the middle of a command.
     if (node.failure?.code === 'VALUE_DAMAGED') {
+      this.probes.sometimes('value-damage-read', true);
       this.#stopped(id, node);
       return;
     }

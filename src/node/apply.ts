@@ -13,7 +13,7 @@
  * 7. The stores rest for one turn after a long slice, such as a script that uses its whole budget. A
  *    turn sends its messages when it ends, so a due heartbeat would otherwise wait for a second slice.
  * 8. A follower without clients may wait a moment for the effects of an entry's scripts (script-effects/).
- * 9. Entries wait while they would outrun the values that leave memory (values/).
+ * 9. Entries wait while they would outrun the values that leave memory, and a follower's for their cold values (values/).
  */
 
 import { assert } from '../base/assert.ts';
@@ -46,6 +46,7 @@ import { awaitsRecord } from './script-effects/follower.ts';
 import { endEffects } from './script-effects/step.ts';
 import type { NodeState } from './state.ts';
 import { addWork, readWork } from './storage/replay-work.ts';
+import { awaitsValues } from './values/prefetch.ts';
 
 /** Rule 7 applies once the stores have spent this many times the turn's budget. */
 const LONG_TURN_BUDGETS = 4;
@@ -87,7 +88,8 @@ function hasJob(node: NodeState, group: Group): boolean {
   const { appliedIndex } = group.store;
   const isBehind = appliedIndex < group.applyThrough;
   const isDue = isBehind && (node.now >= group.effects.waitUntil || !awaitsRecord(node, group));
-  const mayApply = isDue && !node.values.isBehind;
+  const { values } = node;
+  const mayApply = isDue && !(values.isActive && (values.isBehind || awaitsValues(node, group)));
   if (mayApply && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
     return true;
   const { stale, safe, expiring, retry } = group.readRounds;

@@ -51,7 +51,7 @@ import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { watchMemory } from './storage/memory-room.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
-import { prefetchEntries } from './values/prefetch.ts';
+import { prefetchLogged } from './values/prefetch.ts';
 import { moveValues } from './values/step.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
@@ -99,6 +99,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (node.records.length > 0) persistRecords(node); // one WAL append for all groups
 
   // Apply what is committed.
+  if (node.values.isActive) prefetchLogged(node); // read the cold values that entries will need
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
   if (!node.isHousekeeping) checkGrowth(node); // a longer log may need a snapshot, or slower writers
   if (node.isHousekeeping) {
@@ -136,7 +137,6 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   node.peers?.flush(node.now); // send one frame per peer
 
   // Rest.
-  if (node.values.isActive) prefetchEntries(node); // read the cold values that entries will need
   moveEntries(node); // free old entries, read those that members and stores wait for
   if (node.isHousekeeping) {
     reclaimMemory(node); // compact memory, now that no result points into it

@@ -34,7 +34,7 @@ function setup() {
     groups: [group],
     routes,
     records: [],
-    values: { isBehind: false },
+    values: { isBehind: false, reads: new Map() },
     now: 100,
   };
   const stalledWork = new StalledWorkCheck();

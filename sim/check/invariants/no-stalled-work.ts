@@ -28,6 +28,7 @@ import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import { mayProposeOwn } from '../../../src/node/proposals/own-entries.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
+import { awaitsValues } from '../../../src/node/values/prefetch.ts';
 import { violate } from '../online/violate.ts';
 
 /** The group may also wait for the memory that the read of another group takes. */
@@ -35,6 +36,10 @@ function awaitsRead({ groups }: NodeState, { store, raft, logReads }: Group): bo
   if (store.appliedIndex >= raft.log.unloadedIndex || logReads.ahead.length > 0) return false;
   return groups.some((group) => group.logReads.awaitedBytes > 0);
 }
+
+/** The disk's completion of a batch of values, or of a read of one, causes a turn. */
+const awaitsValueFile = (node: NodeState, group: Group): boolean =>
+  (node.values.isBehind && node.values.batches > 0) || awaitsValues(node, group);
 
 function mayAwaitEffects(node: NodeState, { effects, raft, routing, readRounds }: Group): boolean {
   const { stream } = routing;
@@ -67,9 +72,7 @@ export class StalledWorkCheck {
       }
       const hasUnapplied = group.rebuild === null && store.appliedIndex < group.applyThrough;
       const isStalled = hasUnapplied && !awaitsRead(node, group) && nodeDeadline(node) > now;
-      // The disk's completion of a batch of values causes a turn.
-      const awaitsValues = node.values.isBehind && node.values.batches > 0;
-      if (isStalled && !awaitsValues && !mayAwaitEffects(node, group)) {
+      if (isStalled && !awaitsValueFile(node, group) && !mayAwaitEffects(node, group)) {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
       const isIdleLeader = raft.leading !== null && store.appliedIndex === lastIndex(raft.log);

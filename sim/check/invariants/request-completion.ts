@@ -71,7 +71,7 @@ export function checkRequestsTracked({
   const held =
     countHeld(routes) +
     polled.length +
-    [...values.held.values()].filter(({ request }) => request.requester.isOpen(request.slot))
+    [...values.held.values()].flat().filter(({ request }) => request.requester.isOpen(request.slot))
       .length +
     postponedReads.queue.filter((it) => !it.isSent && it.connection.requester.isOpen(it.slot))
       .length +

@@ -79,6 +79,17 @@ const CLUSTER = {
   'follower-short-of-room': 'A leader learned that a follower was low on disk space.',
   'disk-full-refused': 'A client received DISK_FULL.',
   'log-full': 'A log was so long that writers were slowed down.',
+  // value files
+  'value-read': 'A request used a value that lay only in a file.',
+  'value-read-blocking': 'A store waited for a value that had not been read ahead.',
+  'value-awaited': 'A request waited at admission for its values, with another one behind it.',
+  'value-awaited-by-entry': "A follower's next entry waited for its values.",
+  'value-file-removed': 'A node removed a value file.',
+  'value-damage-scrubbed': 'The scrub found a damaged value.',
+  'value-damage-read':
+    'A request met a value that was damaged or unreadable, and its node stopped.',
+  'stubs-loaded': 'A node started from a snapshot with stubs.',
+  'snapshot-exported': 'A node made a snapshot with all values from one with stubs.',
   // clients
   'session-retry-over-failover':
     'A leader elected after the first attempt answered a session retry.',

@@ -14,6 +14,7 @@ import type { Phase } from '../../../src/node/charts/lifecycle.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { awaitsRecord } from '../../../src/node/script-effects/follower.ts';
 import type { NodeState } from '../../../src/node/state.ts';
+import { awaitsValues } from '../../../src/node/values/prefetch.ts';
 import type { ProbeLedger } from './ledger.ts';
 
 /** A node's state after its last turn. */
@@ -63,6 +64,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
   }
   observeReads(state, seen, probes);
   observeScripts(state, seen, probes);
+  if (state.values.isActive) observeValues(state, probes);
   const { reads } = storeOut;
   if (reads.count > 0) probes.sometimes('answer-short', reads.isShort(reads.count - 1));
   if (swim !== null && swim.counters.refutations !== seen.refutations) {
@@ -87,6 +89,27 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
     seen.movedFrom = movedFrom;
     probes.sometimes('record-moved', true);
+  }
+}
+
+function observeValues(state: NodeState, probes: ProbeLedger): void {
+  const { values, groups, loading } = state;
+  probes.sometimes('value-damage-scrubbed', values.damageFindings > 0);
+  for (const queue of values.held.values()) probes.sometimes('value-awaited', queue.length > 1);
+  for (const { operation } of values.tasks) {
+    const isRemoved = operation?.kind === 'remove' && operation.file.endsWith('.values');
+    probes.sometimes('value-file-removed', isRemoved);
+  }
+  for (const { storeState } of loading)
+    probes.sometimes('stubs-loaded', storeState.slab.cold.stubs > 0);
+  for (const group of groups) {
+    const { reads, blockingReads } = group.store.slab.cold;
+    const isBehind = group.store.appliedIndex < group.applyThrough;
+    const isExported = group.files.files.some(({ exported }) => exported !== null);
+    probes.sometimes('value-read', reads > 0);
+    probes.sometimes('value-read-blocking', blockingReads > 0);
+    probes.sometimes('value-awaited-by-entry', isBehind && awaitsValues(state, group));
+    probes.sometimes('snapshot-exported', isExported);
   }
 }
 

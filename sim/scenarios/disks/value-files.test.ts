@@ -1,8 +1,9 @@
 /** Values leave memory for files, and those files meet crashes, new members, damage and full disks. */
 import { expect, test } from 'vitest';
 import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
+import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { startScenario } from '../directed.ts';
-import { bulk, ScriptedRedisClient } from '../redis-client.ts';
+import { bulk, type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
 const KNOBS = {
@@ -32,6 +33,8 @@ function withBacklog(nodes: number, knobs: object = {}) {
   scenario.until(() => scenario.world.nodes.every((id) => useAt(scenario, id).coldValues === JOBS));
   return { scenario, leader, redis };
 }
+
+type Backlog = ReturnType<typeof withBacklog>;
 
 function expectJobs(scenario: Scenario, id: number, first = 0): void {
   const jobs = Array.from({ length: JOBS - first }, (_, n) => bulk(jobOf(first + n)));
@@ -163,6 +166,73 @@ test('a request waits for its cold value while others go on, and followers read 
   redis.ask(['SET', 'cold', jobOf(3)]);
   scenario.until(() => useAt(scenario, leader).coldValues === JOBS + 2);
   expect(redis.ask('GETDEL cold', 'EXISTS cold')).toEqual([bulk(jobOf(3)), ':0\r\n']);
+  scenario.finish();
+});
+
+/** Runs the writes, and waits until each node has so many values in files beside the jobs. */
+function addCold({ scenario, redis }: Backlog, count: number, ...writes: RedisCommand[]): void {
+  redis.ask(...writes);
+  const isCold = (id: number): boolean => useAt(scenario, id).coldValues === JOBS + count;
+  scenario.until(() => scenario.world.nodes.every(isCold));
+}
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
+const blockingReads = (scenario: Scenario): number[] =>
+  scenario.world.nodes.map((id) => useAt(scenario, id).blockingReads);
+
+test('a pipeline keeps its order while its cold values are read, at a leader and at a follower', () => {
+  const backlog = withBacklog(3);
+  const { scenario, redis } = backlog;
+  addCold(backlog, 400, ...upTo(400).map((n) => ['SET', `k${n}`, jobOf(n)]));
+  // They are more than may be read at once.
+  const reads = upTo(300).map((n) => `GET k${n}`);
+  expect(redis.ask('GET k', ...reads, 'SET k299 new', 'GET k299', 'GETSET k300 x')).toEqual([
+    ...['v', ...upTo(300).map(jobOf)].map(bulk),
+    ...['+OK\r\n', bulk('new'), bulk(jobOf(300))],
+  ]);
+  const other = new ScriptedRedisClient(scenario, scenario.follower());
+  expect(other.ask('GET k301', 'GET k302')).toEqual([bulk(jobOf(301)), bulk(jobOf(302))]);
+  // The leader gets these two together, and reads them ahead while their entry is committed.
+  expect(other.ask('EXPIRE k303 100', 'APPEND k304 x')).toEqual([':1\r\n', ':601\r\n']);
+  scenario.converge();
+  expect(blockingReads(scenario)).toEqual([0, 0, 0]);
+  scenario.finish();
+});
+
+test('the named fields of a large hash are read ahead, and the names of keys need no read', () => {
+  const backlog = withBacklog(3);
+  const { scenario, leader, redis } = backlog;
+  const fields = upTo(150).flatMap((n) => [`f${n}`, jobOf(n)]);
+  const large = 'x'.repeat(20_000);
+  addCold(
+    backlog,
+    152,
+    ['HSET', 'h', ...fields],
+    ['HSET', 'job', 'data', large],
+    ['SET', 's', large],
+  );
+  redis.ask('EXISTS s h', 'TYPE s', 'TTL s', 'SCAN 0 TYPE string', 'KEYS *', 'DEL s');
+  expect(scenario.state(leader).values.prefetchedBytes + useAt(scenario, leader).coldReads).toBe(0);
+  expect(redis.ask(...upTo(140).map((n) => `HGET h f${n}`))).toEqual(
+    upTo(140).map(jobOf).map(bulk),
+  );
+  expect(redis.ask('HDEL h f148 f149', 'HVALS job')).toEqual([':2\r\n', `*1\r\n${bulk(large)}`]);
+  scenario.converge();
+  expect(blockingReads(scenario)).toEqual([0, 0, 0]);
+  scenario.finish();
+});
+
+test("a follower reads ahead for the keys in a script's effects, which the script did not name", () => {
+  const backlog = withBacklog(3);
+  const { scenario, leader, redis } = backlog;
+  addCold(backlog, 1, ['HSET', 'job', 'data', jobOf(1)]);
+  scenario.pass(2_000);
+  const script = ['EVAL', FAMILY.call.source, '0', 'HINCRBY', 'job', 'attempts', '1'];
+  expect(redis.ask(script)).toEqual([':1\r\n']);
+  scenario.converge();
+  const { nodes } = scenario.world;
+  expect(nodes.map((id) => useAt(scenario, id).coldReads)).toEqual([1, 1, 1]);
+  expect(blockingReads(scenario)).toEqual(nodes.map((id) => Number(id === leader)));
   scenario.finish();
 });
 

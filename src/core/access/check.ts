@@ -88,7 +88,8 @@ function deniedKey(rights: Rights, command: Row, args: Arguments, database: numb
   return 0;
 }
 
-function accessOf(command: Row, args: Arguments): number {
+/** What the command does to its keys, as an ACCESS. */
+export function accessOf(command: Row, args: Arguments): number {
   if (!hasFlag(command, COMMAND.WRITES)) return ACCESS.READ;
   if (!hasFlag(command, COMMAND.BLIND)) return ACCESS.BOTH;
   const { readingOptions } = command;

@@ -32,6 +32,8 @@ export function batchAlike(
   const { connections, counters } = node;
   const { requests } = connections.out;
   const { reads, writes, staleReads } = group.batch;
+  // Each request may have to wait for a cold value (values/prefetch.ts).
+  if (group.store.slab.cold.stubs > 0 && request.operation !== OPERATION.PUT) return row;
   const isGet = isRead(request.operation);
   if (isCommandList(request.operation)) {
     const isShort = spaceRefusal(node, group, request.operation) !== null;

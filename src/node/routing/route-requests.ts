@@ -35,7 +35,6 @@ import { withDrawnId } from '../spreading/group-sessions.ts';
 import { crossingDetail } from '../spreading/planner.ts';
 import { type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
 import { holdForValues, takeReady } from '../values/prefetch.ts';
-import type { HeldRequest } from '../values/state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import { mayHoldRequests } from './users.ts';
@@ -51,17 +50,14 @@ export function routeRequests(node: RoutingView): void {
   if (node.heldPublishes.byConnection.size > 0) node.heldPublishes.release(node, send);
   if (node.postponedReads.queue.length > 0) node.postponedReads.resend(node, routeTo);
   const { held } = node.values;
-  if (held.size > 0) for (const ready of takeReady(node)) sendHeld(node, ready);
+  if (held.size > 0) for (const connection of held.keys()) sendHeld(node, connection, false);
   const { out } = node.connections;
   const { requests } = out;
   let request: RoutedRequest | null = null;
   for (let row = 0; row < requests.count; row++) {
     const connection = node.connections.find(requests.connection[row]!);
     if (connection === null) continue;
-    if (held.size > 0 && held.has(connection)) {
-      sendHeld(node, held.get(connection)!);
-      held.delete(connection);
-    }
+    if (held.size > 0 && requests.operation[row] === 0) sendHeld(node, connection, true);
     const { requester } = connection;
     request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
     routeRow(node, connection, row, request);
@@ -137,6 +133,11 @@ function routeCommand(
     return;
   }
   count(node, operation);
+  if (node.values.held.size > 0) {
+    // Only a request that takes no other way than `routeTo` can wait behind held ones.
+    const isWhole = !isPlanned || (typeof plan === 'number' && isRead(operation));
+    if (wait !== null || !isWhole) sendHeld(node, connection, true);
+  }
   if (wait !== null) {
     connection.slots.group[connection.slots.at(slot)] = SEVERAL;
     addWaiter(node, connection, wait, request);
@@ -194,7 +195,14 @@ const mayRunScript = (node: RoutingView, { protocol, slots }: Connection, slot: 
 const isStale = ({ slots }: Connection, { slot, operation }: RoutedRequest): boolean =>
   isRead(operation) && (slots.flags[slots.at(slot)]! & FLAG.STALE) !== 0;
 
-function routeTo(node: RoutingView, route: Route, connection: Connection, given: RoutedRequest) {
+function routeTo(
+  node: RoutingView,
+  route: Route,
+  connection: Connection,
+  given: RoutedRequest,
+  mayWait = true,
+) {
+  if (node.values.isActive && mayWait && holdForValues(node, route, connection, given)) return;
   const mayCount =
     node.usesPubSub && isCommandList(given.operation) && mayRunScript(node, connection, given.slot);
   const request = mayCount ? withSubscriberCounts(node, route, given) : given;
@@ -202,16 +210,17 @@ function routeTo(node: RoutingView, route: Route, connection: Connection, given:
   else if (isStale(connection, request)) sendStale(node, route.id, request);
   else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
     node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
-  } else if (!node.values.isActive || !holdForValues(node, route, connection, request)) {
-    send(node, route.id, request);
-  }
+  } else send(node, route.id, request);
 }
 
-/** The request has waited for its cold values (values/prefetch.ts). It may have been refused meanwhile. */
-function sendHeld(node: RoutingView, { route, request }: HeldRequest): void {
-  if (!request.requester.isOpen(request.slot)) return;
-  if (isClosing(node.stopping)) refuseOne(node, request.requester, request.slot, 'UNAVAILABLE');
-  else send(node, route.id, request);
+/** Sends the requests that have waited for cold values (values/prefetch.ts), unless they were refused meanwhile. */
+function sendHeld(node: RoutingView, connection: Connection, takesAll: boolean): void {
+  for (const { route, request } of takeReady(node, connection, takesAll)) {
+    const { requester, slot } = request;
+    if (!requester.isOpen(slot)) continue;
+    if (isClosing(node.stopping)) refuseOne(node, requester, slot, 'UNAVAILABLE');
+    else routeTo(node, route, connection, request, false);
+  }
 }
 
 /** With several groups no node leads them all. So a connection is redirected only for the group that it has named. */

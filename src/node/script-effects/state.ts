@@ -48,6 +48,8 @@ export class GroupEffects {
   /** As a follower: the records of entries that it has not applied, ordered by index, and their bytes. */
   readonly records: EffectsRecord[] = [];
   bytes = 0;
+  /** The cold values of the records up to this index have been read ahead (values/prefetch.ts). */
+  prefetchedIndex = 0;
   /** The leader of this term has sent wrong effects, so its further records are dropped. */
   distrustedTerm = 0;
   /** The leader of `term` has applied the entries through `leaderApplied`, and has committed more. */

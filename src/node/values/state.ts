@@ -11,21 +11,25 @@ import type { RoutedRequest } from '../requests/batch.ts';
 import { Summary } from '../requests/summary.ts';
 import type { Route } from '../route.ts';
 
-/** A read of one stored item ahead of its request (prefetch.ts). The item is kept `until` then. */
+/** A read of one stored item ahead of its request (fetcher.ts). */
 export interface Prefetch {
   readonly cold: ColdValues;
   readonly id: number;
   readonly length: number;
-  readonly until: number;
+  readonly since: number;
   isDone: boolean;
+  /** The first entry that needs the item, or 0. */
+  entryIndex: number;
 }
 
-/** A request that waits for its values, at most `until` then. */
+/** A request that waits for its values or behind one that does, at most `until` then. */
 export interface HeldRequest {
   readonly route: Route;
   readonly request: RoutedRequest;
-  readonly awaited: readonly Prefetch[];
   readonly until: number;
+  awaited: readonly Prefetch[];
+  /** Some of its reads have not been started. */
+  lacksRoom: boolean;
 }
 
 /** What a task yields to go on in the next turn, or with the next periodic slice. */
@@ -116,6 +120,8 @@ export class ValueWork {
   /** They read the requests and entries whose keys are prefetched. Routing is using the node's own summary. */
   readonly summary = new Summary();
   readonly head = newCommandView();
-  /** The oldest first. */
-  readonly held = new Map<Connection, HeldRequest>();
+  /** The database of the last script. The effects of a script do not name theirs. */
+  scriptDatabase = 0;
+  /** No list is empty. The limit on a connection's open requests bounds each. */
+  readonly held = new Map<Connection, HeldRequest[]>();
 }

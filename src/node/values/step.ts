@@ -3,7 +3,7 @@
  *
  *   spill.ts     values leave, in batches          garbage.ts   files are emptied, removed and scrubbed
  *   exports.ts   full snapshots for others         damage.ts    a request meets a damaged value
- *   tasks.ts     runs the disk work of those       prefetch.ts  values are read before their requests
+ *   tasks.ts     runs the disk work of those       prefetch.ts  requests wait for the reads of fetcher.ts
  *
  * Each node decides alone, and no result depends on it. While the data fits and no file exists, a
  * periodic comparison is all that runs. It moves records, so it follows the turn's last result.
@@ -130,8 +130,8 @@ export function paceLoad(node: ValuesView, group: number, completion: DiskComple
 }
 
 /** While the work is active, it needs turns even if the node is idle. */
-export const valuesDeadline = ({ values, now }: ValuesView): number =>
-  Math.min(
-    values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt),
-    values.held.values().next().value?.until ?? Number.POSITIVE_INFINITY,
-  );
+export function valuesDeadline({ values, now }: ValuesView): number {
+  let earliest = values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt);
+  for (const [first] of values.held.values()) earliest = Math.min(earliest, first!.until);
+  return earliest;
+}

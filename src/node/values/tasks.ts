@@ -7,7 +7,7 @@ import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import { failNode } from '../common.ts';
-import { takePrefetched } from './prefetch.ts';
+import { takePrefetched } from './fetcher.ts';
 import { Replica, type Steps, type Task } from './state.ts';
 import type { ValuesView } from './view.ts';
 

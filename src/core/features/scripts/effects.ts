@@ -13,7 +13,7 @@
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
-import type { Arguments } from '../../commands/arguments.ts';
+import { Arguments } from '../../commands/arguments.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 
 const FIELD = { BYTES: 0, PLACE: 4, FUEL: 8, REPLY_BYTES: 12 } as const;
@@ -146,6 +146,16 @@ export class EffectsReader {
   equals({ bytes, used }: EffectsWriter): boolean {
     const start = this.#start;
     return used === getU32(this.#bytes, start) && equalRanges(bytes, 0, this.#bytes, start, used);
+  }
+}
+
+/** Shows each command of an entry's effects, which must be well-formed. */
+export function forEachEffect(bytes: Uint8Array, visit: (args: Arguments) => void): void {
+  const [reader, args] = [new EffectsReader(), new Arguments()];
+  reader.open(bytes);
+  for (let start = 0; start < bytes.length; start += getU32(bytes, start)) {
+    const isFound = reader.seek(getU32(bytes, start + FIELD.PLACE));
+    while (isFound && reader.nextCommand(args)) visit(args);
   }
 }
 

@@ -6,9 +6,14 @@
  * A few sectors get bit rot, zeros, or data from elsewhere. A long run of them models a misdirected
  * write. Or all log files vanish, and the rest of the disk stays intact.
  */
+
 import { type GroupId, logIndex, type NodeId } from '../../src/base/units.ts';
+import { storedBytesOf } from '../../src/core/engine/cold/file-format.ts';
+import { recordsOf } from '../../src/core/engine/stored-records.ts';
+import { fileOfStub, HEAD_ONLY, offsetOfStub } from '../../src/core/engine/table/record.ts';
 import { comparePositions } from '../../src/core/wal/flush.ts';
 import { sequenceOf, type WalState } from '../../src/core/wal/state.ts';
+import type { NodeState } from '../../src/node/state.ts';
 import type { Cluster } from '../run/cluster.ts';
 import type { SimulatedDisk } from '../world/disk.ts';
 import {
@@ -106,15 +111,17 @@ export class DiskDamage {
       return;
     }
     const disk = world.disk(node);
-    const wal = this.#cluster.node(node)!.state.wal!;
+    const { state } = this.#cluster.node(node)!;
+    const wal = state.wal!;
     let damaged = 0;
     const isForeign = isLog && stream.permille(300);
     const hasValues = disk.files().some(({ name }) => name.endsWith('.values'));
     const suffix = hasValues && this.#values.permille(VALUES_PERMILLE) ? '.values' : '.snapshot';
     for (let spots = stream.between(1, 3); spots > 0; spots--) {
-      const at = drawUsedSector(disk, stream, (file) =>
-        isLog ? isSegmentOf(wal, file) : file.endsWith(suffix),
-      );
+      const isEligible = (file: string): boolean =>
+        isLog ? isSegmentOf(wal, file) : file.endsWith(suffix);
+      const live = isLog || suffix !== '.values' ? null : drawLiveValue(state, this.#values);
+      const at = live ?? drawUsedSector(disk, stream, isEligible);
       if (at === null) continue;
       damaged += isForeign ? misplaceRun(disk, at, stream) : this.#damageRun(disk, at, stream);
     }
@@ -220,6 +227,22 @@ function drawUsedSector(
     const bytes = disk.find(at.file)!.read(at.offset, SECTOR_BYTES, true);
     if (bytes?.some((byte) => byte !== 0) === true) return at;
   }
+}
+
+/** The sector in which a cold value ends, because a value file is mostly garbage and padding. */
+function drawLiveValue({ groups }: NodeState, stream: Stream): ColdSector | null {
+  const sectors: ColdSector[] = [];
+  for (const { store } of groups.filter((group) => group.store.paused === null)) {
+    for (const table of store.tables.filter(({ coldBytes }) => coldBytes > 0)) {
+      for (const record of recordsOf(table, HEAD_ONLY)) {
+        if (!record.isCold) continue;
+        const last = offsetOfStub(record) + storedBytesOf(record) - 8;
+        const file = store.slab.cold.files.get(fileOfStub(record))!.name;
+        sectors.push({ file, offset: last - (last % SECTOR_BYTES) });
+      }
+    }
+  }
+  return sectors.length === 0 ? null : stream.pick(sectors);
 }
 
 /** Damage to a segment that the log has freed would have no effect. */

@@ -32,13 +32,12 @@ export const VALUE_FILE_MUTANTS = mutantsOf('cluster', [
     id: 'COLD3',
     tier: 2,
     violates: ['SMS'],
-    note: 'the wait for a cold value counts as work, so a script ends only on some replicas',
+    note: 'the wait for a cold value counts as work, which then differs between replicas',
     edits: [
       {
         file: 'src/core/engine/state.ts',
-        find: 'if (scratch.transaction.call.isInScript || budget.isSpent) return;',
-        replace:
-          'budget.spent += 16 * WAIT_WORK;\n  if (scratch.transaction.call.isInScript) return;',
+        find: 'budget.limit = Math.max(1, budget.spent, budget.limit - WAIT_WORK);',
+        replace: 'budget.spent += WAIT_WORK;',
       },
     ],
   },

@@ -34,6 +34,7 @@ import {
 import { checkSnapshots } from '../check/invariants/snapshot-durability.ts';
 import { checkWhole } from '../check/invariants/state-hash.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
+import { ColdReadCheck } from '../check/invariants/value-files.ts';
 import { WaiterOrder } from '../check/invariants/waiter-order.ts';
 import { checkWaitersServed } from '../check/invariants/waiters.ts';
 import { OnlineCheck } from '../check/online/check.ts';
@@ -124,6 +125,7 @@ export class Cluster {
   readonly #recoveries = new RecoverySchedule();
   /** Snapshots that were found on the disk of a running node. */
   readonly #proved = new WeakMap<Node, Set<string>>();
+  readonly #coldReads = new ColdReadCheck();
   #budgets: Stream | null = null;
   #turns = 0;
   #nextDiskCheck = DISK_CHECK_TURNS;
@@ -349,6 +351,7 @@ export class Cluster {
   #check(node: Node): void {
     const { state } = node;
     const guard = this.#guards.get(state.config.id)!;
+    this.#coldReads.afterTurn(state, this.world.process(state.config.id), this.probes);
     guard.afterTurn(node);
     const { blocksUntilUs } = this.world.disk(state.config.id);
     const hasSyncedInTurn = blocksUntilUs > this.world.scheduler.nowUs();

@@ -71,7 +71,13 @@ function damageableFile(
   const { node, mayDamage } = disk.options;
   const file = disk.find(name);
   if (file === null || file.isDirty(offset, 1)) return null;
-  return mayDamage({ node, kind, file: name, offset, length: SECTOR_BYTES }) ? file : null;
+  if (!mayDamage({ node, kind, file: name, offset, length: SECTOR_BYTES })) return null;
+  if (!name.endsWith('.values')) return file;
+  // A value file only grows, so an earlier copy still holds for its part.
+  const copy = Uint8Array.from(file.durableBytes());
+  copy.set(disk.undamaged.get(file)?.subarray(0, copy.length) ?? []);
+  disk.undamaged.set(file, copy);
+  return file;
 }
 
 function note({ options }: SimulatedDisk, { file, offset }: ColdSector, kind: string): void {

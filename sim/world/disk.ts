@@ -30,6 +30,7 @@ import type { Stream } from './streams.ts';
 import { eventKind, fingerprint } from './trace.ts';
 
 const DISK_EVENT = eventKind('disk');
+const GARBLED_PERMILLE = 30;
 const BUFFER_MODIFIED = 'a buffer was changed between submission and completion of a write';
 
 /** Only `writeNow` has the last phase, in which the node gets the result. */
@@ -61,6 +62,8 @@ interface Pending extends Submission {
 
 export class SimulatedDisk implements DiskPort, BlockingDiskPort {
   readonly options: DiskOptions;
+  /** For each value file that was damaged, its durable bytes without that damage. */
+  readonly undamaged = new WeakMap<object, Uint8Array>();
   private effects: DiskEffects;
   private submitted = 0;
   readonly queue: DiskQueue;
@@ -120,16 +123,30 @@ export class SimulatedDisk implements DiskPort, BlockingDiskPort {
     return completion.code;
   }
 
-  /** A blocking read of a value file. It takes no time. With `mayFail`, it has the faults of any other read. */
+  /**
+   * A blocking read of a value file. It takes no time. With `mayFail`, it has the faults of any other
+   * read. Without, it is a checker's, and sees the file as it was before any damage.
+   */
   readNow(file: string, offset: number, into: Uint8Array, mayFail: boolean): boolean {
     if (!mayFail) {
-      const found = this.find(file)?.read(offset, into.length, false) ?? null;
-      if (found !== null) into.set(found);
+      const [stored, end] = [this.find(file), offset + into.length];
+      const copy = stored && this.undamaged.get(stored);
+      const isCopied = copy && end <= copy.length;
+      const found = isCopied
+        ? copy.subarray(offset, end)
+        : stored?.read(offset, into.length, false);
+      if (found) into.set(found);
       return found?.length === into.length;
     }
     const operation = { kind: 'read', file, offset, length: into.length, fresh: false } as const;
     const { code, bytes } = this.effects.perform(this.effects.open(operation));
     into.set(bytes);
+    // A run has too few blocking reads to meet a misdirected one at the usual rate.
+    const { knobs, errorStream, faults, node } = this.options;
+    if (knobs.misdirectedReadPpm > 0 && errorStream.permille(GARBLED_PERMILLE)) {
+      faults.count('disk-misdirected-read', node);
+      into.fill(0x3f, into.length >>> 1);
+    }
     return code === 'OK' && bytes.length === into.length;
   }
 

@@ -70,7 +70,7 @@ export class SimulatedProcess {
   private epoch = 0;
   private incarnations = 0;
   /** Checkers read cold values too, but only between turns. */
-  private isInTurn = false;
+  isInTurn = false;
   private isTurnPlanned = false;
   private wakeAtUs = NEVER as number;
   /** The driver's last reported deadline, on its own clock. */

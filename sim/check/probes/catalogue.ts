@@ -80,7 +80,8 @@ const CLUSTER = {
   'disk-full-refused': 'A client received DISK_FULL.',
   'log-full': 'A log was so long that writers were slowed down.',
   // value files
-  'value-read': 'A request used a value that lay only in a file.',
+  'value-read-ahead': 'A request used a cold value that had been read ahead.',
+  'value-read-in-script': 'A script used a cold value.',
   'value-read-blocking': 'A store waited for a value that had not been read ahead.',
   'value-awaited': 'A request waited at admission for its values, with another one behind it.',
   'value-awaited-by-entry': "A follower's next entry waited for its values.",

@@ -103,11 +103,8 @@ function observeValues(state: NodeState, probes: ProbeLedger): void {
   for (const { storeState } of loading)
     probes.sometimes('stubs-loaded', storeState.slab.cold.stubs > 0);
   for (const group of groups) {
-    const { reads, blockingReads } = group.store.slab.cold;
     const isBehind = group.store.appliedIndex < group.applyThrough;
     const isExported = group.files.files.some(({ exported }) => exported !== null);
-    probes.sometimes('value-read', reads > 0);
-    probes.sometimes('value-read-blocking', blockingReads > 0);
     probes.sometimes('value-awaited-by-entry', isBehind && awaitsValues(state, group));
     probes.sometimes('snapshot-exported', isExported);
   }

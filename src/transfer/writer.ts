@@ -288,7 +288,7 @@ const STAGED_IS_GONE =
   'a large key was deleted, evicted or had expired before it was complete. In a full cache, raise `maxmemory`.';
 
 const tooMuchToIndex = (key: Uint8Array): string =>
-  `the cluster's search indexes cannot take the key ${printable(key)} in one request. Drop them with FT.DROPINDEX, and import again: an import declares its source's indexes after the keys.`;
+  `TRANSACTION_TOO_LARGE: the cluster's search indexes cannot take the key ${printable(key)} in one request. Drop them with FT.DROPINDEX, and run this command again. Then create any index that is still missing, because its build can take such a key.`;
 
 const withKey = (command: Template, key: Uint8Array): Words => command.map((word) => word ?? key);
 

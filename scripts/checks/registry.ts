@@ -67,6 +67,7 @@ const UNIT_TESTS = rows({}, [
 const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'vitest-machines', seconds: [220, 220], run: 'vitest run --project machines', list: 'test', hasDeadlines: true },
   { name: 'clients-build', seconds: [180, 180], share: 1 },
+  { name: 'native-build', seconds: [300, 400], run: 'node scripts/checks/native.ts --build', short: '--short', share: 4, needs: 'cmake' },
   { name: 'vitest-long', seconds: [440, 440], run: 'vitest run --project long', hasDeadlines: true },
   { name: 'request-costs', seconds: [50, 50], run: 'node bench/main.ts cost --check', needs: 'native helper', hasDeadlines: true },
   { name: 'deployment-files', seconds: [60, 60], run: 'scripts/deploy/lint.sh' },
@@ -74,8 +75,10 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'first-seeds', seconds: [45, 45], run: `${SEEDS} --seeds 1..4`, list: 'test', tally: simulatorTally },
   { name: 'simulator', seconds: [100, 1700], run: SEEDS, short: '--seeds 5..12', full: '--seeds 5..300', tally: simulatorTally },
   // The recorded seed usually kills, so in the short size a second job would only run a needless one.
-  { name: 'mutants', seconds: [550, 2000], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
-  { name: 'scenario-mutants', seconds: [600, 600], run: 'node scripts/scenarios/main.ts', list: 'full', hasDeadlines: true },
+  // In the full size, the two rows above have run the same seeds without a mutant.
+  { name: 'mutants', seconds: [550, 1870], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2 --passing 1..300', tally: mutantsTally },
+  // The checks vitest-machines and vitest-long run these scenarios without a mutant.
+  { name: 'scenario-mutants', seconds: [510, 510], run: 'node scripts/scenarios/main.ts --only-mutants', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },
   // The short size has fixed seeds. The full one has 144 new seeds, and the mutants.
   { name: 'whole-copies', seconds: [40, 620], large: '', hasDeadlines: true },
@@ -87,7 +90,6 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'engines', seconds: [60, 110], searchSeconds: 60, run: 'node scripts/engines/main.ts', short: '--seeds 5..5', full: `--from 5 --seconds ${SECONDS_WORD}`, large: `--seconds ${SECONDS_WORD}`, share: 3, hasDeadlines: true },
   // The short size has fixed seeds. The others draw new ones.
   { name: 'limits', seconds: [190, 140], searchSeconds: 100, share: 3, hasDeadlines: true },
-  { name: 'native-build', seconds: [300, 400], run: 'node scripts/checks/native.ts --build', short: '--short', share: 4, needs: 'cmake' },
 ]);
 
 /** These searches draw new seeds. */
@@ -143,12 +145,12 @@ const SYSTEM_TESTS = rows({}, [
 
 // biome-ignore format: a table
 const FULL_ONLY = rows({ list: 'full' }, [
+  { name: 'executable-build', seconds: [40, 40], run: 'scripts/release.sh --host' },
   { name: 'read-modes', seconds: [260, 260] },
   { name: 'resumed-watchers', seconds: [40, 40], run: 'node bench/main.ts resumed-watchers' },
-  { name: 'manual-pages', seconds: [15, 40], large: '' },
   { name: 'etcd-haproxy', seconds: [15, 15] },
   { name: 'audit', seconds: [50, 50], large: '' },
-  { name: 'alerts', seconds: [110, 110] },
+  { name: 'alerts', seconds: [175, 175] },
   { name: 'tls', seconds: [35, 35] },
   { name: 'standby-drill', seconds: [130, 130] },
   { name: 'redelivery', seconds: [140, 450], large: '' },
@@ -157,8 +159,6 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'memory-limit', seconds: [30, 150], large: '' },
   { name: 'memory-collections', seconds: [160, 160], large: '' },
   { name: 'clients-released', seconds: [30, 30], after: 'clients-build' },
-  { name: 'btrfs', seconds: [60, 60], run: 'scripts/btrfs-test.sh' },
-  { name: 'etcd-operators', seconds: [15, 15], programs: KUBERNETES },
   { name: 'etcd-snapshots', seconds: [100, 100], large: '' },
   { name: 'kubernetes-api', seconds: [70, 70], large: '', programs: KUBERNETES },
   { name: 'etcd-move', seconds: [70, 70], programs: KUBERNETES },
@@ -166,12 +166,27 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'kubernetes-move', seconds: [100, 100], large: '', programs: KUBERNETES },
   { name: 'kubernetes-manifests', seconds: [50, 50], programs: KUBERNETES },
   { name: 'helm-chart', seconds: [210, 210], programs: KUBERNETES },
-  { name: 'executable-build', seconds: [40, 40], run: 'scripts/release.sh --host' },
+]);
+
+/** These do not depend on timing either. They end the background, because two wait for a build. */
+// biome-ignore format: a table
+const FULL_BACKGROUND = rows({ list: 'full', turn: 'background', hasDeadlines: true }, [
+  { name: 'manual-pages', seconds: [15, 40], large: '' },
+  { name: 'etcd-operators', seconds: [15, 15], programs: KUBERNETES },
+  { name: 'btrfs', seconds: [60, 60], run: 'scripts/btrfs-test.sh' },
   { name: 'executable', seconds: [60, 60], after: 'executable-build' },
   { name: 'image', seconds: [100, 100], after: 'executable-build' },
 ]);
 
-/** These judge waits or elections, or need the sanitized build, so nothing runs beside them. */
+/** These end the foreground, because they wait for the sanitized builds. */
+// biome-ignore format: a table
+const SANITIZED = rows({ share: 4, needs: 'cmake', after: 'native-build' }, [
+  { name: 'storms-sanitized', seconds: [40, 40] },
+  { name: 'direct-reads-sanitized', seconds: [50, 50], large: '' },
+  { name: 'native', seconds: [80, 110], run: 'node scripts/checks/native.ts', short: '--short', tally: ctestTally },
+]);
+
+/** These judge waits or elections, so nothing runs beside them. */
 // biome-ignore format: a table
 const LAST = rows({ turn: 'last' }, [
   { name: 'heavy-commands', seconds: [170, 1100], large: '', share: 1 },
@@ -180,9 +195,6 @@ const LAST = rows({ turn: 'last' }, [
   { name: 'heavy-huge', seconds: [90, 90], large: '', list: 'full' },
   { name: 'heavy-neighbour', seconds: [130, 130], large: '', list: 'full' },
   { name: 'heavy-appends', seconds: [35, 35], list: 'full' },
-  { name: 'storms-sanitized', seconds: [40, 40], share: 4, needs: 'cmake' },
-  { name: 'direct-reads-sanitized', seconds: [50, 50], large: '', share: 4, needs: 'cmake' },
-  { name: 'native', seconds: [80, 110], run: 'node scripts/checks/native.ts', short: '--short', share: 4, needs: 'cmake', tally: ctestTally },
 ]);
 
 /** Their limits hold only on a quiet machine, so the list `full` leaves them out. */
@@ -192,6 +204,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-latency', run: 'node bench/main.ts --compare redis --rate 2000,20000', short: '--rounds 1 --seconds 10' },
   { name: 'bench-memory', run: 'node bench/main.ts memory', short: '' },
   { name: 'bench-backlog', run: 'node bench/main.ts backlog', short: '--only strings,list --strings-mib 1024 --list-mib 768 --memory-mib 512' },
+  { name: 'bench-gigabyte', run: 'node bench/memory/gigabyte.ts', short: '' },
   { name: 'bench-throughput', run: 'node bench/main.ts throughput' },
   { name: 'bench-profile', run: 'node bench/main.ts profile', short: '' },
   { name: 'bench-disk', run: 'node bench/main.ts disk' },
@@ -235,6 +248,8 @@ export const CHECKS: readonly Check[] = [
   ...SYSTEM_TESTS,
   ...SEARCHES,
   ...FULL_ONLY,
+  ...FULL_BACKGROUND,
+  ...SANITIZED,
   ...LAST,
   ...BENCHMARKS,
 ];

@@ -56,6 +56,8 @@ export type Task =
       readonly isRecorded: boolean;
       /** Record the seeds that kill. */
       readonly isRecording: boolean;
+      /** Another run checks that these seeds pass without a mutant. */
+      readonly passing: SeedRange | null;
     }
   | { readonly kind: 'sweep'; readonly sweep: SweepName };
 
@@ -91,6 +93,7 @@ interface Options {
   readonly mutants?: readonly Mutant[];
   readonly recorded?: boolean;
   readonly record?: boolean;
+  readonly passing?: SeedRange;
   readonly json?: boolean;
   readonly story?: boolean;
   readonly shrink?: boolean;
@@ -163,6 +166,7 @@ function newProgram(write: (text: string) => void): Command {
     .option('--mutants <short|gate|tier1|all>', 'hunt many mutants and print a table', asMutants)
     .option('--recorded', 'in a hunt, try the recorded seeds first')
     .option('--record', 'in a hunt, record the seeds that kill')
+    .option('--passing <A..B>', 'in a hunt, trust that these seeds pass without a mutant', asRange)
     .option('--sweep <loss|slow>', "measure SWIM's false positives and detection time", asSweep)
     .option('--json', 'the last line is one JSON object')
     .addHelpText(
@@ -197,10 +201,11 @@ function taskOf(options: Options): Task {
   if (isHunt) {
     const range = seeds ?? MUTANT_SEEDS;
     const kept = { isRecorded: options.recorded === true, isRecording: options.record === true };
-    return { kind: 'mutants', mutants: mutants ?? [mutant!], range, ...kept };
+    const passing = options.passing ?? null;
+    return { kind: 'mutants', mutants: mutants ?? [mutant!], range, passing, ...kept };
   }
-  if ((options.recorded ?? options.record) !== undefined) {
-    throw new UsageError('--recorded and --record are for hunts: --mutant or --mutants');
+  if ((options.recorded ?? options.record ?? options.passing) !== undefined) {
+    throw new UsageError('--recorded, --record and --passing are for hunts: --mutant or --mutants');
   }
   if (seed !== undefined) return seedTask(seed, options);
   if (seeds !== undefined) return { kind: 'seeds', range: seeds, isKeptGoing, isTwice };

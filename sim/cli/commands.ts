@@ -193,7 +193,7 @@ function gaveUpLine(count: number, runs: number): string {
 
 /** Hunts several mutants in parallel, one thread each. A single mutant gets all threads. */
 async function hunt(
-  { mutants, range, isRecorded, isRecording }: TaskOf<'mutants'>,
+  { mutants, range, isRecorded, isRecording, passing }: TaskOf<'mutants'>,
   { spec, jobs }: Request,
   { print, killsFile }: { readonly print: Print; readonly killsFile: string },
 ): Promise<Answer> {
@@ -205,7 +205,7 @@ async function hunt(
   const huntNext = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       const seeds = seedsBehind(known.get(mutant.id) ?? [], seedsOf(range));
-      const report = await huntMutant(mutant, seeds, { spec, jobs: threads });
+      const report = await huntMutant(mutant, seeds, { spec, jobs: threads, passing });
       reports.set(mutant.id, report);
       // Record immediately: a hunt takes hours and may be interrupted.
       if (isRecording) record(report, killsFile);

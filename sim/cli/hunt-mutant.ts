@@ -6,9 +6,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { isTrivial, type Mutant } from '../mutants/mutant.ts';
+import type { SeedRange } from './arguments.ts';
 import { ROOT } from './core-hash.ts';
 import { runInThread, runSeeds } from './pool.ts';
-import { type RunSpec, type SeedReport, seedAsJson } from './report.ts';
+import { type RunSpec, type SeedReport, seedAsJson, worldsOf } from './report.ts';
 
 /** A mutant can make a run hang. */
 const SEED_CPU_MS_MAX = 180_000;
@@ -25,6 +26,13 @@ export interface MutantReport {
   readonly seedsTried: number;
 }
 
+interface HuntOptions {
+  readonly spec: RunSpec;
+  readonly jobs: number;
+  /** These seeds are known to pass unchanged, in each world that a seed runs with `spec`. */
+  readonly passing: SeedRange | null;
+}
+
 interface Death {
   readonly report: SeedReport;
   readonly trivial: boolean;
@@ -33,7 +41,7 @@ interface Death {
 export async function huntMutant(
   mutant: Mutant,
   seeds: Iterator<string>,
-  options: { readonly spec: RunSpec; readonly jobs: number },
+  options: HuntOptions,
 ): Promise<MutantReport> {
   const spec = { ...options.spec, world: mutant.world };
   const pool = {
@@ -49,7 +57,7 @@ export async function huntMutant(
     seedsTried++;
     if (report.verdict === 'pass') continue;
     const death = { report, trivial: isTrivial(mutant, report.stack, sourceOf) };
-    if (mayKill(mutant, death) && (await passesUnchanged(report.seed, spec))) {
+    if (mayKill(mutant, death) && (await passesUnchanged(report.seed, spec, options))) {
       return answer(mutant, true, death, seedsTried);
     }
     other ??= death;
@@ -65,7 +73,15 @@ function mayKill(mutant: Mutant, { report, trivial }: Death): boolean {
 /** Most mutants die on the same few seeds, so each seed runs unchanged only once. */
 const unchangedRuns = new Map<string, Promise<SeedReport>>();
 
-async function passesUnchanged(seed: string, spec: RunSpec): Promise<boolean> {
+async function passesUnchanged(
+  seed: string,
+  spec: RunSpec,
+  options: HuntOptions,
+): Promise<boolean> {
+  const { passing } = options;
+  const isInRange =
+    passing !== null && passing.first <= BigInt(seed) && BigInt(seed) <= passing.last;
+  if (isInRange && worldsOf(options.spec).includes(spec.world)) return true;
   const key = JSON.stringify([seed, spec]);
   const run = unchangedRuns.get(key) ?? runInThread({ seed, spec, view: 'none' }, null);
   unchangedRuns.set(key, run);

@@ -110,6 +110,7 @@ describe('an invalid command line exits with 2', () => {
     [['--mutant', 'E99'], 'no mutant'],
     [['--mutants', 'some'], 'tier1 or all'],
     [['--seeds', '1..2', '--recorded'], 'are for hunts'],
+    [['--seeds', '1..2', '--passing', '1..2'], 'are for hunts'],
     [['--seed', '1', '--mutant', 'E01', '--record'], 'are for hunts'],
     [['--seed', '1', '--mutant', 'E01', '--trace', 'x'], 'no --mutant'],
   ])('%j', (args, said) => {

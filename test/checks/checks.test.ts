@@ -103,6 +103,16 @@ test('every share of CI has the unit tests, the seeds, the mutants, the faults a
   }
 });
 
+test('the list full runs every seed that its hunt of mutants trusts to pass', () => {
+  const rangeOf = (name: string, flag: string): number[] => {
+    const words = wordsOf(checksOf('full').find((it) => it.name === name)!, 'full');
+    return words[words.indexOf(flag) + 1]!.split('..').map(Number);
+  };
+  const [early, late] = [rangeOf('first-seeds', '--seeds'), rangeOf('simulator', '--seeds')];
+  expect(late[0]).toBe(early[1]! + 1);
+  expect(rangeOf('mutants', '--passing')).toEqual([early[0], late[1]]);
+});
+
 test('the hashes of commits reach every share', () => {
   const shares = SHARES.map((_, at) => shareOf(`2a6426e${at}`.padEnd(40, 'f')));
   expect(shares.sort()).toEqual([...SHARES]);

@@ -153,8 +153,8 @@ spec:
           resources:
             # A node may use all of its limit (docs/operate/sizing.md#memory), so the request is the same.
             # A CPU limit would delay heartbeats.
-            requests: { cpu: "1", memory: 3Gi }
-            limits: { memory: 3Gi }
+            requests: { cpu: "1", memory: 3072Mi }
+            limits: { memory: 3072Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -68,10 +68,12 @@ test('rendering twice gives the same objects, and none is a secret', () => {
 
 test('the plain manifests describe the same nodes, monitor and archive', () => {
   const differing = ['env', 'envFrom', 'sources', 'rollingUpdate', 'apiVersion', 'kind'];
+  // The manifests set no quota, from which the chart would derive the memory.
+  const sized = render({ memory: '3GiB' });
   for (const { kind, metadata, spec } of plain('apex-kv')) {
     const wanted = kind === 'Service' && !spec.clusterIP ? { ...spec, type: 'ClusterIP' } : spec;
     assert.deepEqual(
-      without(find(usual, kind, metadata.name).spec, ...differing, 'annotations'),
+      without(find(sized, kind, metadata.name).spec, ...differing, 'annotations'),
       without(wanted, ...differing),
     );
   }

@@ -1,4 +1,4 @@
-/** SHA-1 (FIPS 180-4), by which Redis' protocol names scripts. Never use it for security. */
+/** SHA-1 (FIPS 180-4), by which Redis' protocol names scripts. Without a secret in its input, collisions can be found. */
 import { getU32BE, putU32BE, putU64BE, toHex } from './bytes.ts';
 import { copyBytes } from './copy.ts';
 

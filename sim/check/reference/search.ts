@@ -69,6 +69,7 @@ export const isCovered = ({ prefixes, keyType }: Definition, key: string, value:
 export function outcomeOf(definition: Definition, value: Value, time: number): Outcome {
   const source: Source = {
     stemmers: snowball,
+    seed: '',
     json: () => bytesOf((value as DocumentModel).text),
     field(name) {
       const { stored, deadlines } = value as HashValue;

@@ -64,6 +64,8 @@ export interface NumberRange {
 export interface Source {
   /** Those of the store that has the key. */
   readonly stemmers: Stemmers;
+  /** The secret seed of that store's tables, in hex digits. */
+  readonly seed: string;
   /** For JSON: the document's text. */
   json(): Uint8Array;
   /** For a hash: one field. Null: it is missing. */

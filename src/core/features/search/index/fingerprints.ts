@@ -3,9 +3,13 @@
  * One hash of 64 bits covers the texts, and one all other attributes, so that a new number or tag does
  * not split the texts again. A missing attribute adds nothing unless it has INDEXMISSING. So the
  * hashes also stay the same when FT.ALTER adds an attribute that the document lacks.
+ *
+ * A collision would leave the index out of date. So a hash is the start of a chain of SHA-1 digests that
+ * begins with the table's secret seed. The table's own hash would not do: some inputs collide under any seed.
  */
-import { putU32 } from '../../../../base/bytes.ts';
-import { Wyhash } from '../../../../base/hash.ts';
+import { fromHex, putU32 } from '../../../../base/bytes.ts';
+import { copyBytes } from '../../../../base/copy.ts';
+import { sha1Hex } from '../../../../base/sha1.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
@@ -21,25 +25,37 @@ export const HASH_BYTES = 8;
 /** What is added to an attribute's position to tell these cases from a value. */
 const MARK = { MISSING: 256, REFUSED: 512, LANGUAGE: 1024 } as const;
 
-const HASH = new Wyhash(0, 0);
+const DIGEST_DIGITS = 40;
+/** The digest so far, the value's label, and the number of its bytes from this piece on. */
+const HEAD_BYTES = DIGEST_DIGITS + 8;
+const PIECE_BYTES = 8192;
+/** It holds nothing between calls. */
+const MESSAGE = new Uint8Array(HEAD_BYTES + PIECE_BYTES);
 
 class Chain {
-  /** The hash so far, that of the next value, and the value's label. */
-  readonly #state = new Uint8Array(2 * HASH_BYTES + 4);
+  #digest: string;
+  readonly #meter: Meter;
 
-  add(label: number, { source, at, bytes }: Span): void {
-    const state = this.#state;
-    HASH.hash(source, at, at + bytes);
-    putU32(state, 8, HASH.high);
-    putU32(state, 12, HASH.low);
-    putU32(state, 16, label);
-    HASH.hash(state, 0, state.length);
-    putU32(state, 0, HASH.high);
-    putU32(state, 4, HASH.low);
+  constructor(seed: string, meter: Meter) {
+    this.#digest = seed.padEnd(DIGEST_DIGITS, '0');
+    this.#meter = meter;
+  }
+
+  *add(label: number, { source, at, bytes }: Span): Job {
+    for (let done = 0; done === 0 || done < bytes; done += PIECE_BYTES) {
+      const piece = Math.min(PIECE_BYTES, bytes - done);
+      for (let n = 0; n < DIGEST_DIGITS; n++) MESSAGE[n] = this.#digest.charCodeAt(n);
+      putU32(MESSAGE, DIGEST_DIGITS, label);
+      putU32(MESSAGE, DIGEST_DIGITS + 4, bytes - done);
+      copyBytes(MESSAGE, HEAD_BYTES, source, at + done, piece);
+      this.#digest = sha1Hex(MESSAGE, 0, HEAD_BYTES + piece);
+      this.#meter.spend(WORK.STEP * (HEAD_BYTES + piece));
+      if (this.#meter.isDue) yield;
+    }
   }
 
   get text(): string {
-    return latin1(this.#state.subarray(0, HASH_BYTES));
+    return latin1(fromHex(this.#digest.slice(0, 2 * HASH_BYTES)));
   }
 }
 
@@ -56,23 +72,19 @@ export function* fingerprintOf(
   { source, tree, language }: Content,
   meter: Meter,
 ): Job<string> {
-  const [texts, others] = [new Chain(), new Chain()];
-  texts.add(MARK.LANGUAGE, spanOfText(language));
+  const [texts, others] = [new Chain(source.seed, meter), new Chain(source.seed, meter)];
+  yield* texts.add(MARK.LANGUAGE, spanOfText(language));
   for (const attribute of attributes) {
     const { position, flags, type, identifier } = attribute;
     if (flags.has('NOINDEX')) continue;
     const chain = type === 'TEXT' ? texts : others;
     const field = tree === null ? source.field(identifier) : null;
     const nodes = tree === null ? [] : yield* orRefusal(select(tree, pathOf(attribute).steps));
-    if (typeof nodes === 'string') chain.add(MARK.REFUSED + position, EMPTY);
+    if (typeof nodes === 'string') yield* chain.add(MARK.REFUSED + position, EMPTY);
     const count = typeof nodes === 'string' ? 0 : nodes.length + Number(field !== null);
-    if (count === 0 && flags.has('INDEXMISSING')) others.add(MARK.MISSING + position, EMPTY);
-    for (let n = 0; n < count; n++) {
-      const value = field ?? tree!.text(nodes[n] as number);
-      chain.add(position, value);
-      meter.spend(WORK.CELL + value.bytes);
-      if (meter.isDue) yield;
-    }
+    if (count === 0 && flags.has('INDEXMISSING')) yield* others.add(MARK.MISSING + position, EMPTY);
+    for (let n = 0; n < count; n++)
+      yield* chain.add(position, field ?? tree!.text(nodes[n] as number));
   }
   return texts.text + others.text;
 }

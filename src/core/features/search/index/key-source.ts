@@ -4,6 +4,7 @@ import { latin1Bytes } from '../../../commands/arguments.ts';
 import type { ExpiringFields } from '../../../commands/cells/expiring-fields.ts';
 import { type Collection, type Span, spanOf, viewOf } from '../../../commands/collection.ts';
 import type { Stemmers } from '../../../commands/stemmers.ts';
+import type { StoreState } from '../../../engine/state.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { textOf } from '../../json/public.ts';
@@ -17,12 +18,14 @@ export type View = 'stored' | 'live';
 
 export class KeySource implements Source {
   readonly stemmers: Stemmers;
+  readonly seed: string;
   readonly #collection: Collection;
   /** Null: no field is left out. */
   readonly #expiring: ExpiringFields | null;
 
-  constructor(collection: Collection, view: View, stemmers: Stemmers) {
-    this.stemmers = stemmers;
+  constructor(collection: Collection, view: View, store: StoreState) {
+    this.stemmers = stemmingOf(store).stemmers!;
+    this.seed = store.settings!.tableSeed;
     this.#collection = collection;
     this.#expiring = view === 'live' ? collection.expiring : null;
   }
@@ -47,7 +50,7 @@ export class KeySource implements Source {
 /** Null: the key is missing, or has another type than the index's. */
 export function sourceOf(draft: Draft, key: DraftKey, { keyType }: Definition, view: View) {
   if (!key.exists || key.type !== KEY_TYPES[keyType]) return null;
-  return new KeySource(draft.collections.of(key), view, stemmingOf(draft.store).stemmers!);
+  return new KeySource(draft.collections.of(key), view, draft.store);
 }
 
 /** Only database 0 has indexes. */

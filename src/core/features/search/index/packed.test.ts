@@ -121,6 +121,18 @@ test.each([
   expect([count(replica, 'w7 @n:[1 inf]'), count(replica, '@n:[0 0]')]).toEqual(['1', '0']);
 });
 
+test('a write is indexed also if the old and the new value have the same wyhash', () => {
+  const replica = formed();
+  reply(replica, 'FT.CREATE i SCHEMA t TEXT g TAG');
+  // After these eight bytes, wyhash ignores the next eight under any seed.
+  const textOf = (word: string) => `\xc9\xac\x2e\x96\x93\x4b\xb8\x8b,${word},${'x'.repeat(16)}`;
+  for (const word of ['before', 'latest'])
+    reply(replica, ['HSET', 'k', 't', textOf(word), 'g', textOf(word)]);
+  const queries = ['before', '@g:{before}', 'latest', '@g:{latest}'];
+  expect(queries.map((query) => count(replica, query))).toEqual(['0', '0', '1', '1']);
+  checkWholeStore(replica.state);
+});
+
 test('searches go on while FT.ALTER indexes new fields, and one on a new field says to wait', () => {
   const replica = formed();
   reply(replica, 'FT.CREATE i PREFIX 1 k: SCHEMA t TEXT');

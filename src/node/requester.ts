@@ -27,6 +27,8 @@ export interface Requester {
   isOpen(slot: number): boolean;
   /** Replies with the result in `row` of `lane`. */
   complete(slot: number, lane: ResultLane, row: number): void;
+  /** A follower's read has met a key that is due by this stamp. True: it will be sent again (routing/postponed-reads.ts). */
+  awaitLogTime?(stamp: number): boolean;
   /** Replies that the request was not applied. `detail` reaches only this node's own clients. */
   refuse(slot: number, code: ErrorCode, detail?: string | null): void;
   /** Replies that the request may or may not be applied. */

@@ -86,6 +86,27 @@ test.each([
     expect(read.isRepeated).toBe(false);
 });
 
+test('a follower finishes its searches while documents expire steadily', () => {
+  const scenario = startSettled(3, { ...KNOBS, turnWorkMax: 100_000 });
+  const [leader, follower] = [scenario.leader()!, scenario.follower()];
+  const [writer, client] = [leader, follower].map((id) => new ScriptedRedisClient(scenario, id));
+  fill(writer!);
+  const { store } = scenario.replica(leader)!;
+  const from = store.logTime + 500;
+  const expiring = (ms: number) => [hset(`c${ms}`, 0), `PEXPIREAT c${ms} ${from + ms}`];
+  writer!.ask(...Array.from({ length: 100 }, (_, ms) => expiring(ms)).flat());
+  scenario.until(() => store.logTime > from);
+  for (let id = 1; id <= 3; id++) scenario.world.process(nodeId(id)).slow(TURN_NS);
+  const { call } = store.scratch.transaction;
+  const { reads } = call;
+  for (let n = 0; n < 2; n++) {
+    const { logTime } = store;
+    client!.send([nearestTo(0)]);
+    expect(from + Number(foundBy(client!).slice('1 c'.length))).toBeGreaterThanOrEqual(logTime);
+  }
+  expect(call.reads).toBe(reads);
+});
+
 test.each([
   ['a search', [nearestTo(0)]],
   ['a transaction that searches', ['MULTI', nearestTo(0), nearestTo(0), 'EXEC']],

@@ -31,7 +31,7 @@ import { addToStream, closeBatch, type ForwardStream, noteSlot } from './stream.
 import type { ExecuteView, ForwardingView } from './view.ts';
 
 /** Reads wait this many heartbeats for their index and its entries. */
-const WAIT_HEARTBEATS = 2;
+export const WAIT_HEARTBEATS = 2;
 /** After that, and under rule 4, reads are forwarded for this many election timeouts. */
 const REST_TIMEOUTS = 4;
 
@@ -220,7 +220,9 @@ export function runFollowerReads(node: ForwardingView, group: Group): void {
     if (held.batches[0] !== batch) return;
     const { count, requester, slot } = reads.rows;
     for (let row = 0; row < count; row++) {
-      if (lane.isShort(first + row) || lane.status[first + row] === STATUS.EXPIRY_PENDING) {
+      const isDue = lane.status[first + row] === STATUS.EXPIRY_PENDING;
+      if (isDue && requester[row]!.awaitLogTime?.(stamp) === true) continue;
+      if (isDue || lane.isShort(first + row)) {
         recallReads(node, group.route);
         return;
       }

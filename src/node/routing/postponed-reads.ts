@@ -12,6 +12,8 @@
  *    happens too often, the last attempt runs in one piece.
  * 5. If this node's replica has begun the read, that was at a confirmed moment. So the other attempts run
  *    there like stale reads, without a round trip. Otherwise an attempt is an ordinary read.
+ * 6. A follower cannot begin while a key is due by the leader's stamp, but not by log time. Under steady expiry
+ *    that holds for each new stamp. So the read remembers its first, and begins here once log time has reached it.
  */
 
 import { putU32 } from '../../base/bytes.ts';
@@ -28,6 +30,7 @@ import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { isClosing, wake } from '../common.ts';
+import { WAIT_HEARTBEATS } from '../forwarding/follower-reads.ts';
 import type { Requester } from '../requester.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
@@ -53,6 +56,8 @@ interface Read {
   isSent: boolean;
   /** The number of its last repeated attempt among all of this node. */
   attempt: number;
+  /** The stamp of rule 6, and the time after which the read goes to the leader instead. */
+  due: { readonly stamp: number; readonly until: number } | null;
 }
 
 const isOpen = ({ connection, slot }: Read): boolean => connection.requester.isOpen(slot);
@@ -87,6 +92,7 @@ export class PostponedReads {
       isQueued: false,
       isSent: false,
       attempt: 0,
+      due: null,
     };
     return this.#attempt(node, read);
   }
@@ -110,7 +116,7 @@ export class PostponedReads {
       value: onlyContinues ? NONE : read.payload,
       ...marks,
     });
-    const requester = new Attempt(read, (hasRun) => this.#postpone(node, read, hasRun));
+    const requester = new Attempt(node, read, (hasRun) => this.#postpone(node, read, hasRun));
     read.isSent = true;
     return { requester, slot: read.slot, operation, source, at: 0, bytes: source.length };
   }
@@ -152,13 +158,18 @@ export class PostponedReads {
     this.#hasYielded = !this.#hasYielded && (isApplying || node.connections.out.requests.count > 0);
     if (this.#hasYielded) return;
     read.attempt = ++this.#attempts;
+    const store = group?.rebuild === null ? group.store : null;
+    const hasBegun = store?.hooks.postponed?.has(read.label) === true;
     if (node.phase !== 'serving' || isClosing(node.stopping)) {
       refuseOne(node, connection.requester, slot, 'UNAVAILABLE');
-    } else if (group?.rebuild === null && group.store.hooks.postponed!.has(read.label)) {
-      const { requester, source, bytes } = this.#attempt(node, read, true);
-      wake(node, group);
-      group.batch.staleReads.append(source, 0, bytes, 0);
-      group.batch.staleReads.rows.push(requester, slot);
+    } else if (
+      hasBegun ||
+      (store !== null && read.due !== null && store.logTime >= read.due.stamp)
+    ) {
+      const { requester, source, bytes } = this.#attempt(node, read, hasBegun);
+      wake(node, group!);
+      group!.batch.staleReads.append(source, 0, bytes, 0);
+      group!.batch.staleReads.rows.push(requester, slot);
     } else {
       // A follower begins the search itself, even if the connection's short reads go to the leader.
       connection.forwardsUntil = 0;
@@ -182,12 +193,16 @@ class Attempt implements Requester {
   readonly origin = null;
   readonly id: number;
   readonly whole: Requester;
+  readonly #node: RoutingView;
+  readonly #read: Read;
   readonly #postpone: (hasRun: boolean) => void;
   #isPostponed = false;
 
-  constructor({ connection }: Read, postpone: (hasRun: boolean) => void) {
-    this.id = connection.requester.id;
-    this.whole = connection.requester;
+  constructor(node: RoutingView, read: Read, postpone: (hasRun: boolean) => void) {
+    this.id = read.connection.requester.id;
+    this.whole = read.connection.requester;
+    this.#node = node;
+    this.#read = read;
     this.#postpone = postpone;
   }
 
@@ -200,6 +215,16 @@ class Attempt implements Requester {
     this.#isPostponed = lane.status[row] === STATUS.POSTPONED;
     if (this.#isPostponed) this.#postpone(lane.revision[row] !== 0);
     else this.whole.complete(slot, lane, row);
+  }
+
+  awaitLogTime(stamp: number): boolean {
+    const { now, config } = this.#node;
+    const read = this.#read;
+    read.due ??= { stamp, until: now + WAIT_HEARTBEATS * config.heartbeatMs };
+    if (now >= read.due.until || !this.isOpen(read.slot)) return false;
+    this.#isPostponed = true;
+    this.#postpone(false);
+    return true;
   }
 
   refuse(slot: number, code: ErrorCode, detail: string | null = null): void {

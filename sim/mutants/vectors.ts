@@ -4,7 +4,7 @@ import { mutantsOf } from './mutant.ts';
 export const VECTOR_MUTANTS = mutantsOf('cluster', [
   {
     id: 'VECTOR1',
-    tier: 'directed',
+    tier: 2,
     violates: ['LIN'],
     note: 'a postponed search measures the newer vectors of the documents that have changed',
     edits: [
@@ -17,7 +17,7 @@ export const VECTOR_MUTANTS = mutantsOf('cluster', [
   },
   {
     id: 'MOMENT1',
-    tier: 'directed',
+    tier: 2,
     violates: ['LIN'],
     also: ['internal'],
     note: 'a postponed search reads a page as a later write has left it',
@@ -32,7 +32,7 @@ export const VECTOR_MUTANTS = mutantsOf('cluster', [
   },
   {
     id: 'MOMENT2',
-    tier: 'directed',
+    tier: 2,
     violates: ['LIN'],
     note: 'a postponed search returns the newer fields of the documents that still exist',
     edits: [

@@ -165,6 +165,22 @@ function drawQuery(stream: Stream): string[] {
   ];
 }
 
+/** Mostly a search whose reply shows the content or the distance of many documents, so that a mix of two moments shows. */
+export function drawLoneQuery(stream: Stream): string[] {
+  const contents = `FT.SEARCH ${SEARCH_TAG}hashes * SORTBY n RETURN 2 text tags`.split(' ');
+  // The filter leaves all documents, and takes several slices before the first vector is measured.
+  const filter = [1, 2, 3, 4].reduce(
+    (all) => `(${all} | ${drawCondition(stream, 'json', 1)})`,
+    '(-(@text:none))',
+  );
+  const nearest = [
+    ...['FT.SEARCH', `${SEARCH_TAG}json`, `${filter}=>[KNN ${DOCUMENTS} @v $v AS distance]`],
+    ...'SORTBY distance RETURN 2 distance text DIALECT 2 PARAMS 2 v'.split(' '),
+    drawVector(stream),
+  ];
+  return stream.pick([[...contents, 'DIALECT', '2'], nearest, nearest, drawQuery(stream)]);
+}
+
 const SETUP = [...CREATIONS, ...new Array(4).fill([WRITE_HASH, WRITE_JSON]).flat()];
 
 /**

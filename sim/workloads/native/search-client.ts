@@ -5,9 +5,12 @@
  * indexes also change through entries/search-indexes.ts and other workloads. The client retries nothing.
  */
 import type { NodeId } from '../../../src/base/units.ts';
+import { encodeCommand } from '../../../src/core/command.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
+import { searchOf } from '../../../src/core/features/search/index/search-indexes.ts';
 import { newRequestView } from '../../../src/core/protocol/client.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
+import { OPERATION } from '../../../src/core/types.ts';
 import { mayWrite } from '../../check/reference/command-list.ts';
 import { textIn } from '../../check/reference/commands.ts';
 import { hasConverged } from '../../run/liveness.ts';
@@ -15,7 +18,14 @@ import { recur } from '../../run/recur.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
 import { eventKind } from '../../world/trace.ts';
-import { drawSearchCall, SEARCH_TAG } from '../draws/random-searches.ts';
+import {
+  CREATIONS,
+  drawDocuments,
+  drawLoneQuery,
+  drawSearchCall,
+  SEARCH_TAG,
+} from '../draws/random-searches.ts';
+import { proposeDrawn } from '../entries/leader-proposals.ts';
 import { checkRefusalOf } from '../replies/checked-keys.ts';
 import { type Attempt, Pipeline } from './pipeline.ts';
 
@@ -27,6 +37,9 @@ const PAUSE_MS = 250;
 const CALLS_MAX = 60;
 const FINAL_CALLS = 8;
 const FINAL_MS_MAX = 5_000;
+/** With a larger budget for a turn, these searches end in their first slice. */
+const SLICED_WORK_MAX = 100_000;
+const RACE = { SEARCHES: 8, QUICK_TURN_US: 30, SLOW_TURN_US: 3_000, WAIT_MS: 500 } as const;
 
 export class SearchClient {
   readonly #scenario: Scenario;
@@ -40,6 +53,7 @@ export class SearchClient {
   #isOver = false;
   #onlyReads = false;
 
+  /** `name` ends with a digit of its own. */
   constructor(scenario: Scenario, name: string) {
     this.#scenario = scenario;
     this.#name = name;
@@ -77,7 +91,52 @@ export class SearchClient {
     this.#connect();
     scenario.wait(() => this.#served >= wanted, { ms: FINAL_MS_MAX });
     this.#disconnect();
+    if (scenario.cluster.config.node.turnWorkMax <= SLICED_WORK_MAX) this.#race();
     scenario.until(() => hasConverged(scenario.cluster, scenario.reachable));
+  }
+
+  /** A node ends a search long before a write commits. So this slows all nodes until a write has overtaken each search. */
+  #race(): void {
+    const scenario = this.#scenario;
+    const { process } = scenario.world.config;
+    const { turnCost } = process;
+    const setTurn = (us: number): void => {
+      process.turnCost = { min: us, spread: 0, max: us };
+    };
+    const documents = () => [1, 2, 3, 4, 5, 6].flatMap(() => drawDocuments(this.#stream));
+    const raced = new Set<object>();
+    const findRead = () => this.#keptReads().find((read) => !raced.has(read));
+    this.#propose(CREATIONS.map((line) => line.split(' ')));
+    this.#propose(documents());
+    this.#onlyReads = true;
+    this.#connect();
+    for (let n = 0; n < RACE.SEARCHES; n++) {
+      setTurn(RACE.QUICK_TURN_US);
+      const limit = { ms: RACE.WAIT_MS, stepUs: RACE.QUICK_TURN_US };
+      if (!scenario.wait(() => findRead() !== undefined, limit)) break;
+      const read = findRead()!;
+      raced.add(read);
+      setTurn(RACE.SLOW_TURN_US);
+      this.#propose(documents());
+      const isOver = () => read.moment.keptBytes > 0 || !this.#keptReads().includes(read);
+      scenario.wait(isOver, { ms: RACE.WAIT_MS });
+    }
+    process.turnCost = turnCost;
+    const served = this.#served;
+    scenario.wait(() => this.#served > served, { ms: FINAL_MS_MAX });
+    this.#disconnect();
+  }
+
+  #keptReads() {
+    const { cluster, reachable } = this.#scenario;
+    const groups = reachable.flatMap((id) => cluster.node(id)?.state.groups ?? []);
+    return groups.flatMap(({ store }) => searchOf(store).postponed.kept);
+  }
+
+  #propose(commands: readonly string[][]): void {
+    const value = encodeCommandList(commands.map((words) => ({ words })));
+    const command = encodeCommand({ operation: OPERATION.COMMANDS, value });
+    proposeDrawn(this.#scenario.cluster, this.#scenario.groupOf(SEARCH_TAG), () => [command]);
   }
 
   #connect(nodes: readonly NodeId[] = this.#scenario.reachable): void {
@@ -95,10 +154,11 @@ export class SearchClient {
 
   #next(): Attempt {
     const { cluster } = this.#scenario;
-    const drawn = drawSearchCall(this.#stream, this.#lacksIndex);
-    const commands = this.#onlyReads ? drawn.slice(-1) : drawn;
-    // This option changes no result, and makes the payload unique.
-    commands.at(-1)!.words.push('TIMEOUT', `${++this.#count}`);
+    const commands = this.#onlyReads
+      ? [{ words: drawLoneQuery(this.#stream), protocol: this.#stream.pick([2, 3] as const) }]
+      : drawSearchCall(this.#stream, this.#lacksIndex);
+    // This option changes no result, and makes the payload unique, also among several clients.
+    commands.at(-1)!.words.push('TIMEOUT', `${++this.#count}${this.#name.at(-1)}`);
     const value = encodeCommandList(commands);
     const payload = textIn(value, 0, value.length);
     const results = cluster.transactionResults(this.#scenario.groupOf(SEARCH_TAG));

@@ -5,8 +5,16 @@
  * The engine's `normalize` sees only what the patterns match. Unicode 5.0 has all those characters, and
  * Unicode promises never to change the normal form of an assigned character. So all nodes agree.
  */
+import { assert } from '../../../../base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../../base/text.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
+
+// Without ICU, `normalize` returns its text unchanged, and this node's indexes would differ from the others'.
+assert(
+  'ｅ\u0301'.normalize('NFKC') === '\u00e9',
+  'internal',
+  'this Node.js was built without ICU. Install an official build, or use the single executable of a release',
+);
 
 /** A Latin, Greek or Cyrillic letter with its accents, a full-width letter or digit, or a Latin ligature. */
 const IN_WORD =

@@ -125,8 +125,9 @@ export class Overlay implements Meter {
     if (this.#built === COMPLETE || this.#draft.isFlushed(0)) return true;
     if (query === null || this.#ahead === 0) return yield* this.#addUnbuilt(UNBUILT.DOCUMENTS_MAX);
     const most = this.#mayUseNew(query) ? UNBUILT.DOCUMENTS_MAX : UNUSED_DOCUMENTS_MAX;
-    const isNear = this.storedCount * (1 - this.builtShare) <= 2 * most;
-    if (!(isNear && (yield* this.#addUnbuilt(most)))) this.builtAttributes = this.#ahead;
+    // A large index answers by its older attributes until the pass has ended.
+    const isSmall = this.storedCount <= most;
+    if (!(isSmall && (yield* this.#addUnbuilt(most)))) this.builtAttributes = this.#ahead;
     return true;
   }
 

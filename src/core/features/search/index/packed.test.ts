@@ -141,9 +141,18 @@ test('searches go on while FT.ALTER indexes new fields, and one on a new field s
   expect(count(replica, 'w7')).toBe('120');
   expect(count(replica, '@n:[0 9]')).toMatch(/field 'n' of the index 'i' is still being built/);
   expect(read(replica, 'FT.SEARCH i * SORTBY n')).toMatch(/still being built/);
+  const queries = ['w7', '-w7', 'w7*', '"w7"', '%w77%', 'w7|w8'];
+  const answers = () =>
+    queries.map((query) =>
+      read(replica, `FT.SEARCH i ${query} SCORER DISMAX WITHSCORES LIMIT 0 3`),
+    );
+  const before = answers();
   reply(replica, 'FT.ALTER i SCHEMA ADD u TEXT');
-  expect(count(replica, 'w7')).toBe('120');
-  finish(replica);
+  for (let entries = 0; hasSearchWork(replica.state); entries++) {
+    if (entries % 16 === 0) expect(answers()).toEqual(before);
+    expect(count(replica, 'w7')).toBe('120');
+    replica.run([]);
+  }
   expect([count(replica, 'w7'), count(replica, '@n:[0 9]')]).toEqual(['12000', '10']);
 });
 

@@ -83,8 +83,11 @@ class SchemaReader {
       }
     }
     if (attributes.length === 0) refuse('Fields arguments are missing');
-    if (this.#format !== FORMAT.PLAIN && !options.hasOwnStopWords && isLangGraphStore(attributes))
-      options.stopWords = new Set();
+    if (this.#format !== FORMAT.PLAIN && isLangGraphStore(attributes)) {
+      if (!options.hasOwnStopWords) options.stopWords = new Set();
+      const key = attributes[1]!;
+      attributes[1] = { ...key, flags: new Set([...key.flags, 'CASESENSITIVE']) };
+    }
     return { id, format: this.#format, name, ...options, attributes, words };
   }
 

@@ -291,12 +291,12 @@ class Collector {
 
   *#addText(attribute: Attribute, text: string): Job {
     const meter = this.#meter;
-    if (text === '' && attribute.flags.has('INDEXEMPTY')) this.#addWord(attribute, '');
+    const rules = wordRulesOf(this.#definition, attribute.name);
+    // The empty word also marks both ends of a name.
+    const isName = rules === 'names';
+    if (isName || (text === '' && attribute.flags.has('INDEXEMPTY'))) this.#addWord(attribute, '');
     meter.spend(WORK.STEP * text.length);
-    for (
-      const words = new Words(text, wordRulesOf(this.#definition, attribute.name));
-      words.next();
-    ) {
+    for (const words = new Words(text, rules); words.next(); ) {
       if (words.to - words.from > DOCUMENT_MAX.WORD_BYTES) this.excess = LONG_TERM;
       if (this.excess !== null) return;
       const { word, pair } = words;
@@ -306,6 +306,7 @@ class Collector {
       meter.spend((pair === null ? 1 : 2) * TERM_WORK + TEXT_BYTE_WORK * word.length);
       if (meter.isDue) yield;
     }
+    if (isName) this.#addWord(attribute, '');
   }
 
   #entryOf(text: string): Word {

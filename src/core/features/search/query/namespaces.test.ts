@@ -57,6 +57,19 @@ describe.each([SINCE.search, SINCE.packedIndexes])('in a store created at level 
       expectHits(replica, `(@prefix:(y ${name})) (@key:{k})`, [`y.${name}`]);
   });
 
+  test('the JavaScript library gets only from its own namespace, and searches only below it', () => {
+    const others = ['bob-alice', 'bob.alice', 'alice.bob', 'alice.alice', 'alice.x.bob'];
+    const replica = storeOf(['alice', ...others]);
+    const below = ['alice', 'alice.bob', 'alice.alice', 'alice.x.bob'];
+    expectHits(replica, '(@prefix:(alice)) (@key:{k})', ['alice']);
+    expectHits(replica, '(@prefix:(alice bob)) (@key:{k})', ['alice.bob']);
+    expectHits(replica, '(@prefix:(alice alice)) (@key:{k})', ['alice.alice']);
+    expectHits(replica, '(@prefix:(alice)) (@key:{K})', []);
+    expectHits(replica, '@prefix:(alice)', below);
+    expectHits(replica, '(@prefix:alice*)', below);
+    expectHits(replica, '@prefix:(alice bob)', ['alice.bob']);
+  });
+
   test('its other texts are split as usual', () => {
     const replica = storeOf(['张三', '张三丰'], ' $.text AS text TEXT');
     expectHits(replica, '@prefix:张三 @text:北京 明天', ['张三']);

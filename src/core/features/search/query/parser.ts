@@ -30,13 +30,15 @@ import { QUERY_DEPTH_MAX } from './limits.ts';
 import type { QueryOptions } from './options.ts';
 import { ANY_RUN } from './patterns.ts';
 import { boundedPattern, patternTerm, Scanner } from './scanner.ts';
-import { joined, nameClause, phraseWords, splitTerm } from './splitting.ts';
+import { joined, nameClause, namesInRow, phraseWords, splitTerm } from './splitting.ts';
 import type { Clause, Nearest, Query, Term } from './syntax.ts';
 
 export type Dialect = 1 | 2;
 
 const FUZZY_DISTANCE_MAX = 3;
 const MEANINGLESS = ',.!?/&#+^`<>=';
+/** What the JavaScript library of LangGraph's store writes between a namespace and a key. */
+const WITH_KEY = ')) (@key:{';
 /** A number is one word, with its sign and its point. */
 const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
@@ -198,8 +200,11 @@ class Parser {
     if (fields.length === 1 && scanner.take('[')) return bracketClause(scanner, field);
     const outer = this.#rules;
     this.#rules = wordRulesOf(this.#index, fields.length === 1 ? field.name : null);
+    const isFromStart = this.#rules === 'names' && !/^\(?\*/.test(scanner.text.slice(scanner.at));
     const parts = [this.#unary(false)];
     while (this.#dialect === 1 && this.#takeAlternativeWord()) parts.push(this.#unary(false));
+    if (isFromStart)
+      parts[0] = namesInRow(parts[0]!, scanner.text.startsWith(WITH_KEY, scanner.at - 1));
     this.#rules = outer;
     return { kind: 'fields', fields, part: joined('or', parts) };
   }

@@ -280,6 +280,8 @@ export class Planner {
     const index = this.#index;
     const text = isName ? term.text : foldCase(term.text);
     const isStemmed = !isName && !this.#options.isVerbatim && !this.#options.hasOnlySynonyms;
+    if (isName && text === '')
+      return this.#wordsPlan([this.#list(() => index.word(''), scope.fields)], scope);
     if (term.kind === 'exact') return this.#exactWord(text, scope, isStemmed);
     if (term.kind === 'pattern' && isShortAffix(text)) return NOTHING;
     const lists: WordList[] = [];

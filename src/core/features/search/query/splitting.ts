@@ -95,6 +95,14 @@ export function nameClause(term: Term): Clause {
   );
 }
 
+/** The JavaScript library splits a namespace into several names. They must start the text, and with `isWhole` also end it. */
+export function namesInRow(clause: Clause, isWhole: boolean): Clause {
+  const edge: Clause = { kind: 'name', term: { kind: 'exact', text: '' } };
+  const names = clause.kind === 'and' ? clause.parts : [clause];
+  const part = joined('and', [edge, ...names, ...(isWhole ? [edge] : [])]);
+  return { kind: 'attributes', part, ...IN_A_ROW };
+}
+
 /** `written` is the term's text with its backslashes. It may refuse. */
 export function splitTerm(
   scanner: Scanner,

@@ -132,14 +132,7 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-const HEX = '0123456789abcdef';
-const HEX_PAIRS = Array.from({ length: 256 }, (_, byte) => HEX[byte >>> 4]! + HEX[byte & 15]!);
-
-export function toHex(bytes: Uint8Array): string {
-  let text = '';
-  for (let at = 0; at < bytes.length; at++) text += HEX_PAIRS[bytes[at]!]!;
-  return text;
-}
+export const toHex = (bytes: Uint8Array): string => bytes.toHex();
 
 /** Asserts that `text` is an even number of lower-case hex digits. */
 export function fromHex(text: string): Uint8Array {

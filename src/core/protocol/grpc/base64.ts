@@ -5,12 +5,6 @@ import type { Arena } from '../../arena.ts';
 const DIGITS = asciiBytes('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/');
 const PAD = 0x3d;
 
-/** By character. The alphabet for URLs is accepted too. */
-const VALUES = new Int8Array(128).fill(-1);
-for (const [value, digit] of DIGITS.entries()) VALUES[digit] = value;
-VALUES['-'.charCodeAt(0)] = 62;
-VALUES['_'.charCodeAt(0)] = 63;
-
 export function putBase64(arena: Arena, source: Uint8Array, from: number, to: number): void {
   let next = arena.reserve(4 * Math.ceil((to - from) / 3));
   const { bytes } = arena;
@@ -25,21 +19,13 @@ export function putBase64(arena: Arena, source: Uint8Array, from: number, to: nu
   }
 }
 
-/** Null: it is not Base64. Padding may be left out, and line breaks are skipped. */
+/** Null: it is not Base64, in either alphabet. Padding may be left out, and line breaks are skipped. */
 export function decodeBase64(text: string): Uint8Array | null {
-  const bytes = new Uint8Array(Math.floor((text.length * 3) / 4));
-  let [size, bits, count, pads] = [0, 0, 0, 0];
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at);
-    if (unit === PAD) pads++;
-    if (unit === PAD || unit === 0x0a || unit === 0x0d) continue;
-    const value = unit < 128 ? VALUES[unit]! : -1;
-    if (value < 0 || pads > 0) return null;
-    bits = (bits << 6) | value;
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes[size++] = bits >>> count;
+  // JavaScript would skip these too, but etcd refuses them.
+  if (/[ \t\f]/.test(text)) return null;
+  try {
+    return Uint8Array.fromBase64(text.replaceAll('-', '+').replaceAll('_', '/'));
+  } catch {
+    return null;
   }
-  return count === 6 || (pads > 0 && 2 * pads !== count) ? null : bytes.subarray(0, size);
 }

@@ -62,5 +62,9 @@ test('without a home group, the name and the prefixes need one tag', () => {
   ).toEqual([REFUSED, REFUSED, REFUSED, REFUSED, OK, OK, ':1\r\n', tags('one')]);
   const [list] = client.ask('FT._LIST');
   expect(list!.split('\r\n').sort()).toEqual(['', '*2', '+{a}i', `+${other}i`]);
+  client.ask('ACL SETUSER own reset on nopass ~{a}* +@all');
+  const own = cluster.connect();
+  expect(own.ask('AUTH own any')).toEqual([OK]);
+  expect(own.ask('FT._LIST')).toEqual(['*1\r\n+{a}i\r\n']);
   expect(client.ask('FLUSHALL', 'FT._LIST')).toEqual([OK, '*0\r\n']);
 });

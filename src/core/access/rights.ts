@@ -89,6 +89,12 @@ export class Rights {
     return (access & ~(this.#everywhere | accessToPrefix(this.keys, database, prefix))) === 0;
   }
 
+  /** Whether the user may read at least one name that starts with `prefix`. */
+  readsSomeKey(database: number, prefix: string): boolean {
+    const isInside = (grant: Grant) => isIn(grant, database) && grant.name.startsWith(prefix);
+    return this.allowsKeys(ACCESS.READ, database, prefix) || this.readable.some(isInside);
+  }
+
   allowsChannel(bytes: Uint8Array, at: number, length: number): boolean {
     for (const grant of this.channels) if (matches(grant, bytes, at, length)) return true;
     return false;

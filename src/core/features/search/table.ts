@@ -7,7 +7,6 @@ import {
   FREES,
   GROWS,
   NO_KEY,
-  READS,
   SLOW,
   SPANS_KEYS,
 } from '../../commands/row.ts';
@@ -39,9 +38,9 @@ const DEFINITION_COMMANDS = commands('search', SINCE.search, [
     'Returns the definition of a search index, its size and the progress of its build', BY_INDEX],
   ['FT.TAGVALS index attribute', 3, READS_INDEX, NO_KEY, tagValues,
     'Returns the different tags of an attribute', { ...BY_INDEX, isPostponable: true }],
-  ['FT._LIST', 1, READS | SPANS_KEYS, NO_KEY, listIndexes,
+  ['FT._LIST', 1, READS_INDEX, NO_KEY, listIndexes,
     'Returns the names of the search indexes', { ...OF_ALL_GROUPS, scope: 'index' }],
-  ['FT._DEFINITIONS', 1, READS | SPANS_KEYS, NO_KEY, listDefinitions,
+  ['FT._DEFINITIONS', 1, READS_INDEX, NO_KEY, listDefinitions,
     'Returns the commands that would create all search indexes, aliases and synonyms again', OF_ALL_GROUPS],
 ]);
 

@@ -50,6 +50,10 @@ export const NOT_ALL_KEYS = 'NOPERM No permissions to access all the keys that t
 export const mayAccess = (keys: KeySpace, access: number, { prefixes }: Definition): boolean =>
   prefixes.every((prefix) => searchSpaceOf(keys).allows(access, prefix));
 
+/** From level 8, only a caller who may read some key of an index learns its name and its definition. */
+export const maySee = (keys: KeySpace, { prefixes }: Definition): boolean =>
+  keys.level < SINCE.fullerSearch || prefixes.some((it) => searchSpaceOf(keys).readsSome(it));
+
 /** Libraries look for different words, each those of the server that it was written for. So the error has them all. */
 export function missingIndex(keys: KeySpace, args: Arguments): string {
   const text = `${args.quoted(1)}: no such index`;

@@ -11,7 +11,7 @@ import { searchSpaceOf } from '../index/search-indexes.ts';
 import type { IndexStatus } from '../index/status.ts';
 import { vectorInfo } from '../vectors/attribute.ts';
 import { commandsOfCatalog } from './catalog.ts';
-import { definitionAt, mayAccess, missingIndex, NOT_ALL_KEYS } from './changes.ts';
+import { definitionAt, mayAccess, maySee, missingIndex, NOT_ALL_KEYS } from './changes.ts';
 import { ATTRIBUTE_FLAGS, type Attribute, attributeNamed, type Definition } from './definition.ts';
 import { openIndex } from './open.ts';
 import { NO_DOCUMENT } from './reader.ts';
@@ -132,6 +132,7 @@ function progressOf({ failures, failure, builtShare, isStalled }: IndexStatus): 
 export function* info(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const definition = definitionAt(keys, args);
   if (definition === null) return out.error(missingIndex(keys, args));
+  if (!maySee(keys, definition)) return out.error(NOT_ALL_KEYS);
   const status = yield* searchSpaceOf(keys).status(definition);
   const failure = mayAccess(keys, ACCESS.READ, definition) ? status.failure : null;
   const pairs = [
@@ -144,8 +145,11 @@ export function* info(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   writeValue(out, map(pairs));
 }
 
+const visibleIndexes = (keys: KeySpace): Definition[] =>
+  searchSpaceOf(keys).catalog.indexes.filter((index) => maySee(keys, index));
+
 export function* listIndexes(_: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const indexes = keys.database === 0 ? searchSpaceOf(keys).catalog.indexes : [];
+  const indexes = keys.database === 0 ? visibleIndexes(keys) : [];
   out.set(indexes.length);
   for (const { name } of indexes) {
     // Redis sends simple strings, which cannot hold a line break.
@@ -156,7 +160,10 @@ export function* listIndexes(_: Arguments, keys: KeySpace, out: RespWriter): Job
 }
 
 export function* listDefinitions(_: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const commands = commandsOfCatalog(searchSpaceOf(keys).catalog);
+  const names = new Set(visibleIndexes(keys).map(({ name }) => name));
+  const commands = commandsOfCatalog(searchSpaceOf(keys).catalog).filter((words) =>
+    names.has(words[words[0] === 'FT.ALIASADD' ? 2 : 1]!),
+  );
   out.array(commands.length);
   for (const words of commands) {
     writeValue(out, words);

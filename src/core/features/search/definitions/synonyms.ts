@@ -13,7 +13,7 @@ import { searchSpaceOf } from '../index/search-indexes.ts';
 import { foldCase } from '../text/folding.ts';
 import { TEXT_BYTE_WORK } from '../text/words.ts';
 import { groupsOfTerms } from './catalog.ts';
-import { change, definitionAt, mayAccess, missingIndex, NOT_ALL_KEYS } from './changes.ts';
+import { change, definitionAt, mayAccess, maySee, missingIndex, NOT_ALL_KEYS } from './changes.ts';
 import { DEFINITION_BYTES_MAX, NAME_BYTES_MAX } from './definition.ts';
 
 /** The limit on the terms of all groups of one index. */
@@ -45,6 +45,7 @@ export const updateSynonyms: Run = (args, keys, out) => {
 export function* dumpSynonyms(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const index = definitionAt(keys, args);
   if (index === null) return out.error(missingIndex(keys, args));
+  if (!maySee(keys, index)) return out.error(NOT_ALL_KEYS);
   const terms = groupsOfTerms(searchSpaceOf(keys).catalog.synonyms.get(index.name) ?? new Map());
   out.map(terms.size);
   for (const [term, groups] of terms) {

@@ -133,6 +133,30 @@ test('changing an index needs the rights to all its keys', () => {
   expect(wordsOf(replica, 'FT.INFO all')).toContain('secret');
 });
 
+test('a user sees only the indexes of which it may read some key', () => {
+  const replica = formed();
+  const as = (line: string): string => wordsOf(replica, line, 0, '~mine:* ~one:1 %W~pay:* +@all');
+  const prefixes = { wide: 'm', narrow: 'mine:a', single: 'one:', pay: 'pay:', near: 'one:12' };
+  for (const [name, prefix] of Object.entries(prefixes))
+    reply(replica, `FT.CREATE ${name} PREFIX 1 ${prefix} SCHEMA t TEXT`);
+  reply(replica, 'FT.ALIASADD wages pay', 'FT.ALIASADD own wide', 'FT.SYNUPDATE pay g a b');
+  expect(as('FT._LIST')).toBe('+wide +narrow +single');
+  expect(as('FT._DEFINITIONS')).toMatch(/^FT.CREATE wide .* FT.ALIASADD own wide$/);
+  expect(as('FT._DEFINITIONS')).not.toMatch(/pay|near/);
+  for (const line of ['FT.INFO pay', 'FT.INFO wages', 'FT.SYNDUMP pay'])
+    expect(as(line)).toMatch(/^-NOPERM/);
+  expect(wordsOf(replica, 'FT._LIST')).toContain('pay');
+});
+
+test('at feature level 7, every user sees every index', () => {
+  const replica = Replica.formed({ quotaBytes: 2 ** 30, featureLevel: 7 });
+  reply(replica, 'FT.CREATE pay PREFIX 1 pay: SCHEMA t TEXT', 'FT.ALIASADD wages pay');
+  for (const line of ['FT._LIST', 'FT._DEFINITIONS', 'FT.INFO pay']) {
+    expect(wordsOf(replica, line, 0, '~mine:* +@all')).toContain('pay');
+    expect(wordsOf(replica, line, 0, '~mine:* +@all')).toBe(wordsOf(replica, line));
+  }
+});
+
 test('any words give a definition or an error, and the catalog gives each definition back', () => {
   const stream = new Streams('1').stream('schema');
   const words = (

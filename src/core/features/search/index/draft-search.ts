@@ -157,6 +157,11 @@ export class DraftSearch {
     return this.#state.scratch.transaction.list.rights.allowsKeys(access, 0, prefix);
   }
 
+  /** Only with USES_RIGHTS: whether the caller may read some key with the prefix. */
+  readsSome(prefix: string): boolean {
+    return this.#state.scratch.transaction.list.rights.readsSomeKey(0, prefix);
+  }
+
   /** Updates the tree for the request's changes, and returns a RUN. After PAUSED, call it again. */
   index(): number {
     this.#job ??= this.#indexAll();

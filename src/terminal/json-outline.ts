@@ -89,21 +89,39 @@ function nodeAt(json: string, name: string, from: number): JsonNode {
 
 export const jsonRoot = (json: string): JsonNode => nodeAt(json, '$', 0);
 
+function childAt(json: string, parent: JsonNode, from: number, index: number): JsonNode {
+  const first = nodeAt(json, `${index}`, from);
+  return parent.text === '{' ? nodeAt(json, first.text, skipBlanks(json, first.end) + 1) : first;
+}
+
+/** Yields the way from the root to each value, in the order of the text. It reuses one array. */
+export function* jsonPaths(json: string): Generator<readonly JsonNode[]> {
+  for (const path = [jsonRoot(json)]; path.length > 0; ) {
+    yield path;
+    let last = path.at(-1)!;
+    if (hasChildren(last)) {
+      path.push(childAt(json, last, last.end, 0));
+      continue;
+    }
+    let at = skipBlanks(json, last.end);
+    for (path.pop(); path.length > 0 && json[at] !== ','; at = skipBlanks(json, at + 1))
+      last = path.pop()!;
+    if (path.length > 0) path.push(childAt(json, path.at(-1)!, at + 1, Number(last.name) + 1));
+  }
+}
+
 /** Returns the first `limit` children, and the number of all. It reads the node's text once. */
 export function jsonChildren(json: string, parent: JsonNode, limit: number) {
   const children: JsonNode[] = [];
   let count = 0;
   for (let at = parent.end - 1; count === 0 || json[at] === ','; at = endOfChild(json, at + 1)) {
-    if (count++ >= limit) continue;
-    const first = nodeAt(json, `${count - 1}`, at + 1);
-    const isMember = parent.text === '{';
-    children.push(isMember ? nodeAt(json, first.text, skipBlanks(json, first.end) + 1) : first);
+    if (count++ < limit) children.push(childAt(json, parent, at + 1, count - 1));
   }
   return { children, count };
 }
 
 /** Returns the offset of the comma or the closing mark after an element or a member. */
-function endOfChild(json: string, from: number): number {
+export function endOfChild(json: string, from: number): number {
   let [at, depth] = [from, 0];
   for (; at < json.length; at++) {
     const mark = json[at];

@@ -12,11 +12,13 @@ interface Answered<Body> {
   /** The last good answer. Null: there was none yet. */
   readonly body: Body | null;
   readonly error: ErrorBody | null;
+  /** The number of reloads before this answer was asked for. Null: there was no answer yet. */
+  readonly reloads: number | null;
 }
 
 /** `path` null: it does not ask. `everyMs` null: it asks once, and again after `reload`. */
 export function useAnswer<Body>(path: string | null, everyMs: number | null, url = HOME_URL) {
-  const nothing: Answered<Body> = { path, body: null, error: null };
+  const nothing: Answered<Body> = { path, body: null, error: null, reloads: null };
   const [answered, setAnswered] = useState(nothing);
   const [reloads, setReloads] = useState(0);
   useEffect(() => {
@@ -27,10 +29,11 @@ export function useAnswer<Body>(path: string | null, everyMs: number | null, url
       if (!isWanted) return;
       try {
         const body = await callJson<Body>(path, { url });
-        if (isWanted) setAnswered({ path, body, error: null });
+        if (isWanted) setAnswered({ path, body, error: null, reloads });
       } catch (failure) {
         const error = errorBodyOf(failure);
-        if (isWanted) setAnswered((old) => ({ ...(old.path === path ? old : nothing), error }));
+        if (isWanted)
+          setAnswered((old) => ({ ...(old.path === path ? old : nothing), error, reloads }));
         if (FINAL.includes(error.code)) return;
       }
       if (everyMs !== null) setTimeout(ask, everyMs);
@@ -40,6 +43,7 @@ export function useAnswer<Body>(path: string | null, everyMs: number | null, url
       isWanted = false;
     };
   }, [path, everyMs, url, reloads]);
-  const { body, error } = answered.path === path ? answered : nothing;
-  return { body, error, reload: () => setReloads((count) => count + 1) };
+  const { body, error, reloads: answeredReloads } = answered.path === path ? answered : nothing;
+  const isPending = answeredReloads !== reloads;
+  return { body, error, isPending, reload: () => setReloads((count) => count + 1) };
 }

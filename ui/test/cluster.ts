@@ -194,6 +194,9 @@ export function failureTests(site: Site): void {
       await see(page, 'There is no working leader');
       assert.doesNotMatch(await textOf(page.locator('.problems')), /start it empty/);
       await checkView(page, 'overview-unavailable');
+      await page.getByRole('link', { name: 'Search' }).click();
+      assert.doesNotMatch(await textOf(page.locator('.search').getByRole('alert')), /applied/);
+      await page.goBack();
       await cluster.bringBack(leader, third);
       await see(page, 'The cluster can lose 1 node');
     }));

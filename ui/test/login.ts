@@ -53,6 +53,10 @@ export function loginTests(site: Site): void {
     });
     await admin.put('app:greeting', 'hello');
     await admin.put('payroll', 'hidden');
+    for (const index of ['own 1 app:', 'payroll 1 pay', 'shared 2 app: payroll']) {
+      const [name, ...prefixes] = index.split(' ');
+      await admin.call(['FT.CREATE', name!, 'PREFIX', ...prefixes, 'SCHEMA', 'kind', 'TAG']);
+    }
     await admin.call([
       'ACL',
       'SETUSER',
@@ -116,6 +120,13 @@ export function loginTests(site: Site): void {
       await page.keyboard.press('Escape');
       await page.getByLabel('Prefix or pattern').fill('*roll');
       await see(page, 'FORBIDDEN');
+      await page.getByLabel('Prefix or pattern').fill('');
+      await page.getByRole('link', { name: 'app:greeting' }).waitFor();
+      assert.equal(await page.getByRole('alert').count(), 0);
+      await open(page, 'Search');
+      await page.getByRole('row', { name: /^shared.*only some of its keys/ }).waitFor();
+      await page.getByRole('row', { name: /^own app:\* HASH 0 0/ }).waitFor();
+      assert.doesNotMatch(await textOf(page.locator('body')), /payroll/);
       await open(page, 'Memory');
       await page.getByRole('link', { name: 'app:greeting' }).waitFor();
       await see(page, 'Hit ratio');
@@ -136,6 +147,7 @@ export function loginTests(site: Site): void {
       await open(page, 'Console');
       assert.equal(await enter(page, 'GET app:greeting'), 'hello');
       assert.match(await enter(page, 'GET payroll'), /^FORBIDDEN/);
+      assert.match(await enter(page, 'FT._LIST'), /^(?!.*payroll).*own/s);
       await admin.call(['ACL', 'SETUSER', 'app', 'off']);
       await seeForm(page);
     }));
@@ -149,9 +161,10 @@ export function loginTests(site: Site): void {
       await see(page, 'Node 1, which served this page, does not answer');
       await open(page, 'Logs');
       await see(page, 'the link to node 1 is down');
+      await open(page, 'Console');
+      await see(page, 'The node does not answer');
       await cluster.bringBack(1);
       await see(page, 'as node 1 sees it');
-      await open(page, 'Console');
       assert.equal(await enter(page, 'ACL WHOAMI'), 'admin');
     }, NO_CONNECTION));
 }

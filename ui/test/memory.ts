@@ -90,6 +90,20 @@ export function memoryTests(site: Site): void {
       assert(Math.abs(sum - resident!) < 5, `the parts do not add up in ${cells}`);
     }));
 
+  test('it names a search index, and shows what is in memory and on disk', async (t) => {
+    await client.call('FT.CREATE people PREFIX 1 user: SCHEMA name TAG'.split(' '));
+    t.after(() => client.call(['FT.DROPINDEX', 'people']));
+    await site.visit(async (page) => {
+      await page.goto(site.url(2, 'memory'));
+      const indexes = page.getByLabel('Table of the largest search indexes');
+      await indexes.getByRole('row', { name: /^people [\d.]+ (Ki)?B$/ }).waitFor();
+      const data = page.getByLabel('Table of the data in memory and on disk');
+      await data.getByRole('row', { name: /^2 [\d.]+ MiB of [\d.]+ [MG]iB 0 B/ }).waitFor();
+      await indexes.getByRole('link', { name: 'people' }).click();
+      await see(page, '800 matches');
+    });
+  });
+
   test('a part of the keys gives an estimate that says so, and Stop ends the reading', () =>
     site.visit(async (page) => {
       // A store of this size has one page. So the first starts at three quarters of the hashes, and claims a quarter.

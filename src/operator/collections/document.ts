@@ -17,7 +17,6 @@ import { bytesParameter } from '../http/key-text.ts';
 import { conditionOf, expiryOf, type KeyExchange, VALUE_LIMIT, valueAnswer } from '../keys/keys.ts';
 import { StoredKey } from './stored-key.ts';
 
-const ATTEMPTS_MAX = 16;
 /** The work of checking a text between two pauses. It takes about a millisecond. */
 const SLICE_WORK = 512 * 1024;
 const CHANGED = refusal(412, 'CONDITION_FAILED', 'the key has another revision');
@@ -29,17 +28,16 @@ export async function document(exchange: KeyExchange, db: number): Promise<Answe
   return await (exchange.request.method === 'PUT' ? replace(key, exchange) : read(key));
 }
 
-/** A command's reply has no revision. So the text is read only if the key still has a known one. */
+/**
+ * A command's reply has no revision, so the revision is read first. The text of a busy key may be newer
+ * than it. That is safe: the key never has that revision again, so a change that names it is refused.
+ */
 async function read(key: StoredKey): Promise<Answer> {
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const facts = await key.facts();
-    if (facts === null) return MISSING;
-    if (facts.type !== JSON_TYPE) return wrongType(facts.type);
-    const replies = await key.change([['JSON.GET', key.name]], facts.revision);
-    if (replies !== null)
-      return valueAnswer(replies[0] as Buffer, facts.revision, facts.ttlMs ?? 0);
-  }
-  return refusal(503, 'OVERLOADED', 'the key changed each time that it was read');
+  const facts = await key.facts();
+  if (facts === null) return MISSING;
+  if (facts.type !== JSON_TYPE) return wrongType(facts.type);
+  const text = (await key.call(['JSON.GET', key.name])) as Buffer | null;
+  return text === null ? MISSING : valueAnswer(text, facts.revision, facts.ttlMs ?? 0);
 }
 
 async function replace(key: StoredKey, exchange: KeyExchange): Promise<Answer> {

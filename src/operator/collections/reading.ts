@@ -148,7 +148,7 @@ function digestOf(type: CollectionType, { position, score, words }: Found): stri
   return hash.digest('base64url').slice(0, 22);
 }
 
-function wordOf(word: Buffer, bytesMax = SHOWN_BYTES): ElementWord {
+export function wordOf(word: Buffer, bytesMax = SHOWN_BYTES): ElementWord {
   return { base64: word.toString('base64', 0, bytesMax), bytes: word.length };
 }
 

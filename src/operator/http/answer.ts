@@ -38,7 +38,9 @@ export function refusal(status: number, code: ErrorCode, detail: string): Answer
   return json(status, errorBody(code, detail));
 }
 
-export const malformed = (detail: string): Answer => refusal(400, 'MALFORMED', detail);
+/** The usual remedy of MALFORMED is an upgrade, which does not help with a mistyped request. */
+export const malformed = (detail: string): Answer =>
+  json(400, { ...errorBody('MALFORMED', detail), remedy: 'Correct that, and try again.' });
 export const unavailable = (detail: string): Answer => refusal(503, 'UNAVAILABLE', detail);
 
 /** The dashboard opens another view by the detail's last word, so that stays the reply of TYPE. */

@@ -35,7 +35,7 @@ import {
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
-import type { Exchange, Route } from '../http/route.ts';
+import { type Exchange, READING, type Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import { scanType } from './typed-scan.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
@@ -79,12 +79,13 @@ export class Keys {
       const db = databaseIn(exchange.query);
       if (typeof db !== 'number') return db;
       const connector = this.#connectors.of(caller!);
-      return this.guarded(() => work({ ...exchange, connector, caller: caller! }, db));
+      const isRead = READING.includes(exchange.request.method!);
+      return this.guarded(() => work({ ...exchange, connector, caller: caller! }, db), isRead);
     };
   }
 
   /** Limits the requests in progress, and turns the library's errors into answers. */
-  async guarded(work: () => Promise<Answer>): Promise<Answer> {
+  async guarded(work: () => Promise<Answer>, isRead = false): Promise<Answer> {
     if (this.#requests >= REQUESTS_MAX) {
       return refusal(503, 'OVERLOADED', `${REQUESTS_MAX} requests for keys are in progress`);
     }
@@ -92,6 +93,9 @@ export class Keys {
     try {
       return await work();
     } catch (error) {
+      // The library takes every Redis command for a possible write.
+      if (isRead && error instanceof ApexError && error.code === 'UNCERTAIN')
+        return unavailable('the cluster did not answer this read in time');
       if (error instanceof ApexError || error instanceof AccessError) return refusalOf(error);
       throw error;
     } finally {
@@ -113,8 +117,8 @@ export async function oneKey(exchange: KeyExchange, db: number): Promise<Answer>
   // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
   const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
   if (key === null) return malformed('name a key, or list keys at /api/v1/keys');
-  const isReading = request.method === 'GET' || request.method === 'HEAD';
-  return await (isReading ? read(db, key, exchange) : change(db, key, exchange));
+  const isRead = READING.includes(request.method!);
+  return await (isRead ? read(db, key, exchange) : change(db, key, exchange));
 }
 
 export async function listKeys(

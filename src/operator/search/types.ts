@@ -1,4 +1,5 @@
 /** The bodies of /api/v1/search. The dashboard imports this file. */
+import type { ElementWord } from '../collections/types.ts';
 
 export const MATCHES_PER_PAGE = 20;
 
@@ -15,15 +16,19 @@ export interface SearchIndex {
   readonly name: string;
   /** HASH or JSON. */
   readonly keyType: string;
+  /** Only those under which the caller may read some key. */
   readonly prefixes: readonly string[];
   readonly attributes: readonly SearchAttribute[];
-  readonly documents: number;
-  /** What it counts towards the quota. */
-  readonly bytes: number;
   /** How far its build is, from 0 to 1. */
   readonly builtShare: number;
-  /** The keys that it leaves out because of a value of the wrong type. */
-  readonly failures: number;
+  /** Null: the caller may not read all keys that these figures count. */
+  readonly figures: {
+    readonly documents: number;
+    /** What the index counts towards the quota. */
+    readonly bytes: number;
+    /** The keys that it leaves out because of a value of the wrong type. */
+    readonly failures: number;
+  } | null;
 }
 
 export interface SearchIndexes {
@@ -34,6 +39,6 @@ export interface SearchMatches {
   readonly total: number;
   /** The names of the attributes but the vectors. */
   readonly columns: readonly string[];
-  /** Keys and values are percent-encoded. A value is cut to 256 bytes, and null if it is missing. */
-  readonly matches: readonly { readonly key: string; readonly values: (string | null)[] }[];
+  /** Keys are percent-encoded. A value is null if it is missing, and several are joined by commas. */
+  readonly matches: readonly { readonly key: string; readonly values: (ElementWord | null)[] }[];
 }

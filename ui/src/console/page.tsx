@@ -6,6 +6,7 @@ import type { DatabaseCounts } from '../../../src/operator/keys/types.ts';
 import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { plural, visible } from '../format.ts';
+import type { PageProps } from '../page-props.ts';
 import { Card, Failure, FileButton, Prose, Scroll } from '../parts/basics.tsx';
 import { Dialog } from '../parts/dialog.tsx';
 import { useShared } from '../shared-value.ts';
@@ -14,21 +15,26 @@ import { enter, entered, question, screen, subscription } from './screen.ts';
 
 const ROWS_MAX = 12;
 
-export function ConsolePage() {
+export function ConsolePage({ view }: PageProps) {
   const { turns, prompt } = useShared(screen);
   const [line, setLine] = useState('');
   const [commands, setCommands] = useState<readonly CommandHelp[]>([]);
   const [error, setError] = useState<ErrorBody | null>(null);
   const terminal = useRef<HTMLElement>(null);
+  // While the node does not answer, the page asks again with each view of the cluster.
   useEffect(() => {
+    if (commands.length > 0 || (error !== null && error.code !== 'UNAVAILABLE')) return;
     callJson<ConsoleHelp>('console').then(
-      (help) => setCommands(help.commands),
+      (help) => {
+        setCommands(help.commands);
+        setError(null);
+      },
       (failure) => setError(errorBodyOf(failure)),
     );
-  }, []);
+  }, [view]);
   useLayoutEffect(() => terminal.current?.querySelector('.scroll')?.scrollTo(0, 1e9), [turns]);
   const focus = (): void => terminal.current?.querySelector('textarea')?.focus();
-  useLayoutEffect(focus, []);
+  useLayoutEffect(focus, [error === null]);
   const fill = (text: string): void => {
     setLine(text);
     focus();

@@ -8,6 +8,7 @@ import { errorBodyOf } from '../api.ts';
 import { count, size } from '../format.ts';
 import { Empty, Failure, FileButton, Notice } from '../parts/basics.tsx';
 import { replaceQuery } from '../route.ts';
+import { KINDS } from './collections/kinds.ts';
 import { DeleteButton, download, Expiry } from './controls.tsx';
 import { shownKey } from './names.ts';
 import {
@@ -20,8 +21,9 @@ import {
   type Ttl,
   write,
 } from './store.ts';
-import { unsavedEdits } from './unsaved.ts';
+import { forgetNewKey, newKeySlot, unsavedEdits } from './unsaved.ts';
 import { Preview, Value } from './value.tsx';
+import { adviceOnJson } from './value-text.ts';
 
 interface Draft {
   /** What the user saw. */
@@ -54,7 +56,7 @@ interface EditorProps {
 
 function useEditing({ place, isNew, onChange, onOtherType }: EditorProps) {
   const { db, key } = place;
-  const slot = JSON.stringify([db, isNew ? null : key, place.isDocument]);
+  const slot = isNew ? newKeySlot(db, 'text') : JSON.stringify([db, key, place.isDocument]);
   const [draft, setDraft] = useState(unsaved.get(slot) ?? (isNew ? draftOf(ABSENT) : null));
   /** The key as it is now, after a change was refused. */
   const [conflict, setConflict] = useState<Entry | null>(null);
@@ -69,7 +71,11 @@ function useEditing({ place, isNew, onChange, onOtherType }: EditorProps) {
   const attempt = async (work: () => Promise<unknown>): Promise<void> => {
     setState('busy');
     setError(null);
-    const result = await work().catch((failure) => setError(errorBodyOf(failure)));
+    const result = await work().catch((failure) => {
+      const body = errorBodyOf(failure);
+      const advice = draft && adviceOnJson(body.detail, draft.value);
+      setError({ ...body, remedy: advice ?? body.remedy });
+    });
     setState(result === 'saved' ? result : 'idle');
   };
   const load = () =>
@@ -78,18 +84,19 @@ function useEditing({ place, isNew, onChange, onOtherType }: EditorProps) {
         edit(draftOf(isNew ? ABSENT : await read(place)));
       } catch (failure) {
         const { code, detail } = errorBodyOf(failure);
-        if (code !== 'WRONG_TYPE') throw failure;
+        const type = detail.split(' ').at(-1)!;
+        if (code !== 'WRONG_TYPE' || !(type in KINDS)) throw failure;
         unsaved.delete(slot);
-        onOtherType(detail.split(' ').at(-1) as KeyFacts['type']);
+        onOtherType(type as KeyFacts['type']);
       }
     });
   useEffect(() => void (draft === null && load()), []);
-  const save = (base: Entry) =>
+  const save = (base: Entry, ttl: Ttl) =>
     attempt(async () => {
-      const { value, ttl } = draft!;
-      const saved = await write(place, base, value, ttl);
+      const saved = await write(place, base, draft!.value, ttl);
       if (saved === null) return setConflict(await read(place));
       edit(draftOf(saved));
+      if (isNew) forgetNewKey(db);
       onChange(key, true);
       if (isNew) replaceQuery({ key, new: null });
       return 'saved';
@@ -122,9 +129,10 @@ export function Editor(props: EditorProps) {
       {draft === null && error === null && <Empty title="Reading…" />}
       {draft !== null && conflict !== null && (
         <Conflict
+          key={conflict.revision}
           draft={draft}
           theirs={conflict}
-          onMine={() => editing.save(conflict)}
+          onMine={(ttl) => editing.save(conflict, ttl)}
           onTheirs={() => editing.takeTheirs(conflict)}
         />
       )}
@@ -135,6 +143,7 @@ export function Editor(props: EditorProps) {
             <Value
               value={draft.value}
               isDocument={props.place.isDocument === true}
+              isNew={props.isNew}
               onEdit={(value) => edit({ ...draft, value })}
             />
             <Expiry
@@ -178,7 +187,7 @@ function Actions(props: {
         type="button"
         class="primary"
         disabled={!isWorthSaving}
-        onClick={() => editing.save(draft.base)}
+        onClick={() => editing.save(draft.base, draft.ttl)}
       >
         Save
       </button>
@@ -203,11 +212,16 @@ function Actions(props: {
 function Conflict(props: {
   draft: Draft;
   theirs: Entry;
-  onMine: () => void;
+  onMine: (ttl: Ttl) => void;
   onTheirs: () => void;
 }) {
   const { draft, theirs, onMine, onTheirs } = props;
   const isGone = theirs.revision === 0;
+  // Unless the user has chosen an expiry, the key keeps the one that it has now.
+  const [ttl, setTtl] = useState(
+    draft.ttl === draftOf(draft.base).ttl ? draftOf(theirs).ttl : draft.ttl,
+  );
+  const losesExpiry = draft.ttl === 'keep' && ttl === null;
   const change = isGone ? 'was deleted or has expired' : 'was changed';
   const title =
     draft.base.revision === 0
@@ -217,7 +231,10 @@ function Conflict(props: {
     <>
       <Notice tone="warn" title={title}>
         Your change was not applied. Choose what the key should hold.
+        {losesExpiry &&
+          ' Its expiry is gone, so yours will never expire unless you choose a time to live.'}
       </Notice>
+      <Expiry expiresAt={theirs.expiresAt} ttl={ttl} onChange={setTtl} />
       <div class="conflict">
         <h3>Yours</h3>
         <h3>In the store {!isGone && <small>revision {count(theirs.revision)}</small>}</h3>
@@ -229,7 +246,7 @@ function Conflict(props: {
         ) : (
           <Preview title="The value in the store" value={theirs.value} />
         )}
-        <button type="button" onClick={onMine}>
+        <button type="button" disabled={Number.isNaN(ttl)} onClick={() => onMine(ttl)}>
           Save mine
         </button>
         <button type="button" onClick={onTheirs}>

@@ -15,6 +15,7 @@ import { Editor } from './editor.tsx';
 import { Filter } from './filter.tsx';
 import { Lease } from './lease.tsx';
 import { plainKey, shownKey, typedKey } from './names.ts';
+import { forgetNewKey } from './unsaved.ts';
 
 const TYPES = (['string', ...COLLECTION_TYPES, 'ReJSON-RL'] as const).map(
   (type) => [type, KINDS[type].title] as const,
@@ -81,6 +82,7 @@ export function OpenKey({ db, name, prefix, onChange }: OpenKeyProps) {
           place={place}
           subject={{ kind: 'key', type, canSave }}
           onSaved={() => {
+            forgetNewKey(db);
             onChange(place.key, true);
             location.replace(linkWith({ key: place.key, new: null }));
           }}

@@ -14,7 +14,7 @@ import { KEYS_MAX, type Listing, useListing } from './listing.ts';
 import { useLiveListing } from './live-listing.ts';
 import { canonicalKey, patternOf, plainKey, prefixOf, shownKey, typedKey } from './names.ts';
 import { OpenKey } from './open-key.tsx';
-import { ReadableKeys, useReadable } from './readable.tsx';
+import { listablePrefix, ReadableKeys, useReadable } from './readable.tsx';
 import { Tree } from './tree.tsx';
 
 /** Together with the tree's rows, at most 200 are in the document. */
@@ -32,7 +32,7 @@ export function KeysPage({ view, query }: PageProps) {
   const readable = useReadable(db);
   const pattern = query.get('match') ? canonicalKey(query.get('match')!) : null;
   const asked = query.get('prefix') ?? readable?.find(({ isPrefix }) => isPrefix)?.name ?? '';
-  const prefix = pattern === null ? asked : prefixOf(pattern);
+  const prefix = pattern === null ? listablePrefix(asked, readable) : prefixOf(pattern);
   const type = TYPE_OPTIONS.find(([name]) => name === query.get('type'))?.[0] ?? null;
   const search = { db, prefix, pattern, type };
   const key = query.get('key');
@@ -45,13 +45,15 @@ export function KeysPage({ view, query }: PageProps) {
     if (isLive) refresh();
     replaceQuery({ live: isLive ? null : '' });
   };
+  // A user without any prefix can list nothing, and gets links to the single keys instead.
+  const hasNoList = readable !== null && (pattern ?? prefix) === '';
   const isBlank = listing.error !== null && listing.keys.length === 0 && !isEditing;
   const stored = Math.max(...view.nodes.map(({ figures }) => figures?.keys ?? 0));
   const counts = useKeyCounts([stored, listing.isBusy]);
   const total = counts[db] ?? stored;
   const openExact = (event: Event): void => {
     event.preventDefault();
-    if (pattern === null) location.hash = linkWith({ key: prefix, new: null });
+    if (pattern === null) location.hash = linkWith({ key: asked, new: null });
   };
   // Names such as URLs often have a `?` or a `[`, so only a `*` starts a pattern.
   const searchFor = (text: string): void => {
@@ -78,7 +80,7 @@ export function KeysPage({ view, query }: PageProps) {
           placeholder="Prefix, key, or a pattern with *"
           spellcheck={false}
           autocapitalize="off"
-          value={plainKey(pattern ?? prefix)}
+          value={plainKey(pattern ?? asked)}
           onInput={({ currentTarget }) => searchFor(currentTarget.value)}
         />
         <Select
@@ -97,8 +99,13 @@ export function KeysPage({ view, query }: PageProps) {
           New key
         </a>
       </form>
-      {readable !== null && <ReadableKeys readable={readable} />}
-      {listing.error !== null && <Failure error={listing.error} />}
+      {readable !== null && (
+        <ReadableKeys
+          readable={readable}
+          listed={pattern === null && prefix !== asked ? prefix : null}
+        />
+      )}
+      {listing.error !== null && !hasNoList && <Failure error={listing.error} />}
       {deleting !== null && <DeleteMatching {...deleting} onClose={closeDeleting} />}
       {isLive && <Feed db={db} prefix={prefix} listener={listener} />}
       <div class={`keys ${isEditing ? 'editing' : ''}`} hidden={isBlank}>

@@ -13,7 +13,16 @@ export function useReadable(db: number): readonly Readable[] | null {
   return own.some(({ name, isPrefix }) => isPrefix && name === '') ? null : own;
 }
 
-export function ReadableKeys({ readable }: { readable: readonly Readable[] }) {
+/** Returns `asked`, or the first of the user's own prefixes within it if the user may not list it all. */
+export function listablePrefix(asked: string, readable: readonly Readable[] | null): string {
+  const own = (readable ?? []).filter(({ isPrefix }) => isPrefix).map(({ name }) => name);
+  if (own.some((name) => asked.startsWith(name))) return asked;
+  return own.find((name) => name.startsWith(asked)) ?? asked;
+}
+
+/** `listed` is the prefix that the page shows in place of a wider one, or null. */
+export function ReadableKeys(props: { readable: readonly Readable[]; listed: string | null }) {
+  const { readable, listed } = props;
   return (
     <p class="toolbar">
       <small>
@@ -29,6 +38,9 @@ export function ReadableKeys({ readable }: { readable: readonly Readable[] }) {
           {isPrefix && '*'}
         </a>
       ))}
+      {listed !== null && readable.length > 1 && (
+        <small>The list has only the keys under {shownKey(listed)}</small>
+      )}
     </p>
   );
 }

@@ -1,12 +1,31 @@
 /** A value as text, as JSON and as bytes. Each form shows a bounded part, whatever the size. */
 import { isUtf8 } from '../../../src/base/text.ts';
-import { indentedTokens, type JsonToken, jsonWords } from '../../../src/terminal/json-outline.ts';
+import {
+  indentedTokens,
+  isJson,
+  type JsonToken,
+  jsonWords,
+} from '../../../src/terminal/json-outline.ts';
 import { visible } from '../format.ts';
 
 /** A text area with more would make the page slow. */
 export const EDITED_BYTES_MAX = 256 * 1024;
 export const PREVIEW_BYTES = 8 * 1024;
+const INDENTED_LENGTH_MAX = 4 * EDITED_BYTES_MAX;
 const TOKENS_MAX = 20_000;
+const LINE_FEED = 0x0a;
+
+export const JSON_ADVICE =
+  'JSON has double quotes around names and strings, and no comma before a closing bracket.';
+
+/** Returns advice on `bytes`, if `detail` is the store's error about their syntax. */
+export function adviceOnJson(detail: string, bytes: Uint8Array): string | null {
+  const offset = /^invalid JSON at offset (\d+)/i.exec(detail)?.[1];
+  if (offset === undefined) return null;
+  const before = bytes.subarray(0, Number(offset));
+  const line = before.reduce((lines, byte) => lines + Number(byte === LINE_FEED), 1);
+  return `That is in line ${line}. ${JSON_ADVICE}`;
+}
 
 const decode = (bytes: Uint8Array): string =>
   new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
@@ -25,12 +44,7 @@ export function editableText(bytes: Uint8Array): string | null {
 function jsonTextOf(bytes: Uint8Array): string | null {
   if (!isUtf8(bytes)) return null;
   const text = decode(bytes).replace(/^\ufeff/, '');
-  try {
-    JSON.parse(text);
-    return text;
-  } catch {
-    return null;
-  }
+  return isJson(text) ? text : null;
 }
 
 /** Null: not JSON. Parsing a large text would freeze the page, so only the cluster checks such a one. */
@@ -43,6 +57,15 @@ export function jsonTokens(bytes: Uint8Array): JsonToken[] | null {
   if (text === null) return null;
   const words = jsonWords(text);
   return words.length > TOKENS_MAX ? null : indentedTokens(words);
+}
+
+/** Returns JSON with one value on each line. It returns any other text as it is, and one that would grow too long. */
+export function indented(text: string): string {
+  if (!isJson(text)) return text;
+  const lines = indentedTokens(jsonWords(text))
+    .map((token) => token.text)
+    .join('');
+  return lines.length > INDENTED_LENGTH_MAX ? text : lines;
 }
 
 /** Lines of `width` bytes: the offset, the bytes, and those that are ASCII. */

@@ -9,6 +9,7 @@ import {
   EDITED_BYTES_MAX,
   editableText,
   hexDump,
+  indented,
   jsonTokens,
   PREVIEW_BYTES,
   previewOf,
@@ -31,11 +32,18 @@ interface ValueProps {
   readonly value: Bytes;
   /** Null: it cannot change. */
   readonly onEdit: ((value: Bytes) => void) | null;
+  readonly isDocument?: boolean;
 }
 
-export function Value({ value, onEdit, isDocument }: ValueProps & { isDocument?: boolean }) {
+/** A value that `isNew` is being typed, so a document then starts as text. */
+export function Value({
+  value,
+  onEdit,
+  isDocument = false,
+  isNew,
+}: ValueProps & { isNew?: boolean }) {
   const [form, setForm] = useState<Form>(() => {
-    if (isDocument && value.length > 0) return 'tree';
+    if (isDocument) return isNew || value.length === 0 ? 'text' : 'tree';
     if ((jsonTokens(value)?.length ?? 0) > 1) return 'json';
     return isUtf8(value) ? 'text' : 'bytes';
   });
@@ -53,12 +61,10 @@ export function Value({ value, onEdit, isDocument }: ValueProps & { isDocument?:
         {form === 'bytes' && (
           <Pager first={first} size={DUMP_BYTES} total={value.length} onPage={setPage} />
         )}
-        {(form === 'json' || form === 'tree') && onEdit !== null && (
-          <small>To edit it, choose Text</small>
-        )}
+        {form === 'json' && onEdit !== null && <small>To edit it, choose Text</small>}
       </div>
-      {form === 'text' && <Text value={value} onEdit={onEdit} />}
-      {form === 'tree' && <JsonTree value={value} />}
+      {form === 'text' && <Text value={value} onEdit={onEdit} isDocument={isDocument} />}
+      {form === 'tree' && <JsonTree value={value} onEdit={onEdit} />}
       {form === 'json' && <Json value={value} />}
       {form === 'bytes' && (
         <Scroll title="Value as bytes" class="value">
@@ -71,10 +77,14 @@ export function Value({ value, onEdit, isDocument }: ValueProps & { isDocument?:
   );
 }
 
-function Text({ value, onEdit }: ValueProps) {
+function Text({ value, onEdit, isDocument }: ValueProps) {
   /** What the user typed stays editable, whatever it is. */
   const [typed, setTyped] = useState<{ value: Bytes; text: string } | null>(null);
-  const text = useMemo(() => (typed?.value === value ? typed.text : editableText(value)), [value]);
+  const text = useMemo(() => {
+    if (typed?.value === value) return typed.text;
+    const plain = editableText(value);
+    return isDocument && plain !== null ? indented(plain) : plain;
+  }, [value]);
   if (onEdit === null) return <Preview title="Value as text" value={value} />;
   const edit = (next: string): void => {
     const bytes = new TextEncoder().encode(next);
@@ -96,7 +106,10 @@ function Text({ value, onEdit }: ValueProps) {
   return (
     <>
       <Preview title="Value as text" value={value} />
-      <small>This value {reason}, so it is read-only here. To change it, upload a file.</small>
+      <small>
+        This value {reason}, so it is read-only here. To change it,{' '}
+        {isDocument && 'edit its members in Tree, or '}upload a file.
+      </small>
     </>
   );
 }

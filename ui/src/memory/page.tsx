@@ -5,7 +5,7 @@ import { typesOf } from '../../../src/operator/usage/sums.ts';
 import { percentText, type Survey } from '../../../src/operator/usage/survey.ts';
 import type { Me } from '../../../src/operator/users/types.ts';
 import { clock, compact, count, size } from '../format.ts';
-import { kindOf } from '../keys/collections/kinds.ts';
+import { kindOf, typeName } from '../keys/collections/kinds.ts';
 import { branchesOf, canonicalKey, shownKey } from '../keys/names.ts';
 import { ReadableKeys, useReadable } from '../keys/readable.tsx';
 import { me } from '../login.ts';
@@ -52,7 +52,7 @@ export function MemoryPage({ view, query }: PageProps) {
         <Path prefix={prefix} />
         <Progress reading={reading} />
       </div>
-      {readable !== undefined && <ReadableKeys readable={readable} />}
+      {readable !== undefined && <ReadableKeys readable={readable} listed={null} />}
       {error !== null && <Failure error={error} />}
       {survey === null && error === null && <Empty title="Reading the keys…" />}
       {survey !== null && <Findings survey={survey} stored={storedBytes(view)} />}
@@ -107,8 +107,9 @@ function Progress({ reading }: { reading: ReturnType<typeof useSurvey> }) {
 }
 
 function Findings({ survey, stored }: { survey: Survey; stored: number }) {
-  const { covered, total, trees, largest, otherBytes } = survey;
-  const others = `etcd's keys, scripts and the cluster's own records take ${size(otherBytes)}.`;
+  const { covered, total, trees, largest, indexes, otherBytes } = survey;
+  const ofIndexes = indexes.bytes > 0 ? ` Search indexes take ${size(indexes.bytes)}.` : '';
+  const others = `etcd's keys, scripts and the cluster's own records take ${size(otherBytes)}.${ofIndexes}`;
   if (trees.length === 0) {
     const title = covered === 1 ? 'There are no keys here' : 'No keys were found so far';
     return (
@@ -125,7 +126,7 @@ function Findings({ survey, stored }: { survey: Survey; stored: number }) {
   return (
     <>
       <div class="tiles">
-        <Tile title="Memory" value={about + size(total.bytes)}>
+        <Tile title="Size" value={about + size(total.bytes)}>
           of {size(stored)} in the whole store
         </Tile>
         <Tile title="Keys" value={covered === 1 ? count(total.keys) : about + compact(total.keys)}>
@@ -135,7 +136,7 @@ function Findings({ survey, stored }: { survey: Survey; stored: number }) {
           {size(total.lastingBytes)} stay until deleted
         </Tile>
         <Tile title="Largest key" value={size(largest[0]!.bytes)}>
-          {covered === 1 ? `a ${kindOf(largest[0]!.type).title.toLowerCase()}` : 'in the sample'}
+          {covered === 1 ? `a ${typeName(largest[0]!.type)}` : 'in the sample'}
         </Tile>
       </div>
       <Card title="By prefix and type" aside={<small>Choose a prefix to look inside</small>}>

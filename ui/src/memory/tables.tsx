@@ -14,7 +14,7 @@ export function Prefixes({ survey: { trees, total } }: { survey: Survey }) {
     <Card title="Prefixes">
       <Scroll title="Table of prefixes" class="long">
         <table class="figures named">
-          <Head columns={['Prefix', 'Memory', 'Share', 'Keys', 'No expiry', 'Types']} />
+          <Head columns={['Prefix', 'Size', 'Share', 'Keys', 'No expiry', 'Types']} />
           <tbody>
             {rowsOf(trees).map(([branch, depth]) => {
               const { db, prefix, bytes } = branch;
@@ -61,7 +61,7 @@ export function LargestKeys({ survey: { largest, covered } }: { survey: Survey }
     <Card title="Largest keys" aside={covered < 1 && <small>of those that were read</small>}>
       <Scroll title="Table of the largest keys" class="long">
         <table class="figures named">
-          <Head columns={['Key', 'Memory', 'Type', 'Expires']} />
+          <Head columns={['Key', 'Size', 'Type', 'Expires']} />
           <tbody>
             {largest.map((key, at) => (
               <tr key={at}>
@@ -91,7 +91,7 @@ export function SearchIndexes({ survey: { indexes } }: { survey: Survey }) {
             {indexes.largest.map(({ name, bytes }, at) => (
               <tr key={at}>
                 <th scope="row" class="mono">
-                  {shownKey(name)}
+                  <a href={linkTo('search', { index: name })}>{shownKey(name)}</a>
                 </th>
                 <td>{size(bytes)}</td>
               </tr>

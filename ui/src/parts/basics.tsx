@@ -165,25 +165,33 @@ export function Pager(props: {
       <small>
         {count(first + 1)}–{count(Math.min(total, first + size))} of {count(total)}
       </small>
-      <button
-        type="button"
-        class="plain"
-        aria-label="Previous page"
-        disabled={page === 0}
-        onClick={() => onPage(page - 1)}
-      >
-        <Icon name="back" />
-      </button>
-      <button
-        type="button"
-        class="plain"
-        aria-label="Next page"
-        disabled={first + size >= total}
-        onClick={() => onPage(page + 1)}
-      >
-        <Icon name="forward" />
-      </button>
+      <Turn icon="back" label="Previous page" onTurn={page === 0 ? null : () => onPage(page - 1)} />
+      <Turn
+        icon="forward"
+        label="Next page"
+        onTurn={first + size >= total ? null : () => onPage(page + 1)}
+      />
     </div>
+  );
+}
+
+/** `onTurn` is null at the end. The button is then not `disabled`, because it would lose the focus. */
+export function Turn(props: {
+  icon: 'back' | 'forward';
+  label: string;
+  onTurn: (() => void) | null;
+}) {
+  const { icon, label, onTurn } = props;
+  return (
+    <button
+      type="button"
+      class="plain"
+      aria-label={label}
+      aria-disabled={onTurn === null}
+      onClick={() => onTurn?.()}
+    >
+      <Icon name={icon} />
+    </button>
   );
 }
 

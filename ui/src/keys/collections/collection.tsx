@@ -4,8 +4,7 @@ import type { Element, ElementPage } from '../../../../src/operator/collections/
 import type { ErrorBody } from '../../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../../api.ts';
 import { count } from '../../format.ts';
-import { Empty, Failure, Segments } from '../../parts/basics.tsx';
-import { Icon } from '../../parts/icon.tsx';
+import { Empty, Failure, Segments, Turn } from '../../parts/basics.tsx';
 import { replaceQuery } from '../../route.ts';
 import { DeleteButton, Expiry } from '../controls.tsx';
 import { shownKey } from '../names.ts';
@@ -187,16 +186,8 @@ function Navigation({ shown: { page, trail }, go }: { shown: Shown; go: Pages['g
     event.preventDefault();
     void find(text);
   };
-  const turn = (name: 'back' | 'forward', label: string, to: readonly Start[] | null) => (
-    <button
-      type="button"
-      class="plain"
-      aria-label={label}
-      disabled={to === null}
-      onClick={() => go(to!)}
-    >
-      <Icon name={name} />
-    </button>
+  const turn = (icon: 'back' | 'forward', label: string, to: readonly Start[] | null) => (
+    <Turn icon={icon} label={label} onTurn={to && (() => go(to))} />
   );
   return (
     <form class="toolbar" onSubmit={onSubmit}>

@@ -13,7 +13,7 @@ import { capital, size } from '../../format.ts';
 import { Failure, FileButton } from '../../parts/basics.tsx';
 import { DeleteButton, download, Expiry } from '../controls.tsx';
 import type { Place } from '../store.ts';
-import { unsavedEdits } from '../unsaved.ts';
+import { newKeySlot, unsavedEdits } from '../unsaved.ts';
 import { send } from './calls.ts';
 import { type Draft, Fields } from './fields.tsx';
 import { KINDS } from './kinds.ts';
@@ -66,7 +66,7 @@ interface FormProps {
 }
 
 function useForm({ place, subject, onSaved, onBack }: FormProps) {
-  const slot = subject.kind === 'key' ? `${place.db} ${subject.type}` : slotOf(place);
+  const slot = subject.kind === 'key' ? newKeySlot(place.db, subject.type) : slotOf(place);
   const [draft, setDraft] = useState(() => unsaved.get(slot)?.draft ?? draftOf(subject));
   const [error, setError] = useState<ErrorBody | null>(null);
   const [isBusy, setBusy] = useState(false);

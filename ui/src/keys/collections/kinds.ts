@@ -22,6 +22,7 @@ export const kindOf = (type: string) =>
 /** Returns the name of a type inside a sentence. */
 export function typeName(type: string): string {
   if (type === 'ReJSON-RL') return 'JSON document';
+  if (type === 'zset') return 'sorted set';
   return type.includes('-') ? kindOf(type).title : type;
 }
 

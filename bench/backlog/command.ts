@@ -5,9 +5,18 @@ import { type Add, Figures } from './figures.ts';
 import { measureList, measureStrings } from './one-node.ts';
 import { measureBullMqRate, measureGets, measureListRate } from './rates.ts';
 import { measureThreeNodes } from './three-nodes.ts';
-import { measureTools } from './tools.ts';
+import { measureBackups, measureStandby } from './tools.ts';
 
-const PARTS = ['strings', 'list', 'bullmq', 'bullmq-rate', 'list-rate', 'gets', 'tools'] as const;
+const PARTS = [
+  'strings',
+  'list',
+  'bullmq',
+  'bullmq-rate',
+  'list-rate',
+  'gets',
+  'backups',
+  'standby',
+] as const;
 const MEMORY_RANGE: [number, number] = [512, 2 ** 20];
 
 const FLAGS = {
@@ -19,7 +28,7 @@ const FLAGS = {
   bullmqMemoryMib: flag.integer('bullmq: the memory limit of each node', 1024, MEMORY_RANGE),
   cacheMib: flag.integer('bullmq: the size of the cache', 128),
   rateMib: flag.integer('bullmq-rate, list-rate, gets: the data', 256, [32, 16 * 1024]),
-  toolsMib: flag.integer('tools: the data, half in strings and half in a list', 2048),
+  toolsMib: flag.integer('backups, standby: the data, half in strings and half in a list', 2048),
   rounds: flag.rounds(3),
 };
 
@@ -34,7 +43,8 @@ export const benchmark = defineBenchmark(FLAGS, async (flags) => {
     'bullmq-rate': (add) => measureBullMqRate(rate, add),
     'list-rate': (add) => measureListRate(rate, add),
     gets: (add) => measureGets(rate, add),
-    tools: (add) => measureTools(flags.toolsMib, add),
+    backups: (add) => measureBackups(flags.toolsMib, add),
+    standby: (add) => measureStandby(flags.toolsMib, add),
   };
   const figures = new Figures();
   for (const part of flags.only) await parts[part](figures.of(part));

@@ -12,6 +12,8 @@ import { MIB } from './figures.ts';
 /** Values repeat after so many. A value is a window into random text. */
 const DIFFERENT_VALUES = 32 * MIB;
 const VALUE_BYTES_MAX = 4096;
+/** Windows that overlap would let backups compress them. An odd stride reaches every offset. */
+const STRIDE = VALUE_BYTES_MAX + 1;
 const BATCHES_IN_FLIGHT = 3;
 
 const POOL = Buffer.from(
@@ -20,7 +22,7 @@ const POOL = Buffer.from(
 );
 
 export function numberedValue(number: number, bytes: number): Buffer {
-  const at = number % DIFFERENT_VALUES;
+  const at = (number * STRIDE) % DIFFERENT_VALUES;
   return POOL.subarray(at, at + bytes);
 }
 

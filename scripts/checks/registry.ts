@@ -84,6 +84,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'whole-copies', seconds: [40, 620], large: '', hasDeadlines: true },
   { name: 'secured', seconds: [450, 450], list: 'full', hasDeadlines: true },
   { name: 'peer-secret', seconds: [90, 90], list: 'full', hasDeadlines: true },
+  { name: 'cold-redis', seconds: [120, 120], large: '', list: 'full', hasDeadlines: true },
   { name: 'large-file', seconds: [40, 40], large: '', list: 'full', hasDeadlines: true },
   { name: 'git-package', seconds: [170, 170], large: '', list: 'full', hasDeadlines: true },
   // The seeds must run scripts. Each runs in every world.
@@ -240,7 +241,7 @@ export const CHECKS: readonly Check[] = [
   // These have lone nodes too, and judge only by counts and by lower bounds of time.
   ...rows({ turn: 'shared', needs: 'native helper' }, [
     { name: 'slow-syncs', seconds: [6, 6], share: 4 },
-    { name: 'power-cut', seconds: [18, 18], large: '', list: 'full' },
+    { name: 'power-cut', seconds: [28, 28], large: '', list: 'full' },
   ]),
   ...SOURCES,
   ...UNIT_TESTS,

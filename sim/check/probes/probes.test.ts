@@ -33,6 +33,7 @@ const PAGES = [
   '../../workloads/redis/pubsub-clients.ts',
   '../../workloads/redis/spanning-clients.ts',
   '../../run/cluster.ts',
+  '../invariants/value-files.ts',
 ];
 
 const sources = PAGES.map((page) => readFileSync(new URL(page, import.meta.url), 'utf8')).join();

@@ -165,7 +165,7 @@ export function serveOptions(): Option[] {
       'the most memory that the node uses (default: that of its container or its machine)',
     ).argParser(sizeFrom(MEMORY_LIMIT_BYTES_MIN)),
     new Option('--store-memory <size>').argParser(sizeFrom(0)).hideHelp(),
-    new Option('--cold-value-min <size>').argParser(sizeFrom(32)).hideHelp(),
+    new Option('--cold-value-min <size>').argParser(sizeFrom(1)).hideHelp(),
     new Option(
       '--watch-history <size>',
       'memory for the recent changes that watches resume from; 0 turns watches off (default: 64MiB, or 1/32 of the memory limit if that is less)',

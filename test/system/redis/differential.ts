@@ -32,6 +32,7 @@ import { REDIS_8 } from './types/redis-8.ts';
 
 const SLACK_MS = 2000;
 const LONG_PIPELINE = 10_000;
+const SHORT_PIPELINE = 4;
 const SHOWN_COMMANDS = 8;
 const DIFFERENCES_MAX = 10;
 /** A busy machine may lose its leader. The commands of that pipeline do not count. */
@@ -86,16 +87,19 @@ export interface Plan {
   readonly commands: number;
   /** The cluster's feature level. */
   readonly level: number;
+  /** It splits each pipeline into short ones, and awaits this before each. */
+  readonly pause?: () => Promise<void>;
 }
 
 export function differential(
   cluster: Cluster,
-  { seed, commands, level }: Plan,
+  { seed, commands, level, pause }: Plan,
   reference: Reference = 'Redis',
 ): Promise<string> {
   const compare = async (redis: Address): Promise<string> => {
     const nodes = cluster.ids.map((id) => cluster.address(id));
     const run = new Run(new RandomCommands(seed, level, reference), redis, nodes);
+    run.pause = pause ?? null;
     const { differences, tally } = run;
     const forms = await run.until(commands).finally(() => run.close());
     demand(differences.length === 0, differences.join('\n\n'));
@@ -125,6 +129,7 @@ export function differential(
 class Run {
   sent = 0;
   malformed = 0;
+  pause: (() => Promise<void>) | null = null;
   #outages = 0;
   readonly tally = new Tally();
   readonly differences: string[] = [];
@@ -216,7 +221,15 @@ class Run {
 
   async #send({ redis, ours, comparison }: Pair, commands: Words[]): Promise<void> {
     const since = performance.now();
-    const [wanted, got] = await Promise.all([redis.pipeline(commands), ours.pipeline(commands)]);
+    const [wanted, got]: [RespReply[], RespReply[]] = [[], []];
+    const step = this.pause === null ? commands.length : SHORT_PIPELINE;
+    for (let at = 0; at < commands.length; at += step) {
+      await this.pause?.();
+      const part = commands.slice(at, at + step);
+      const replies = await Promise.all([redis.pipeline(part), ours.pipeline(part)]);
+      wanted.push(...replies[0]);
+      got.push(...replies[1]);
+    }
     demandService(got);
     this.#slackMs = Math.max(this.#slackMs, 2 * (performance.now() - since));
     for (const [at, words] of commands.entries()) {

@@ -80,9 +80,13 @@ const writersOf = ({ goWriter }: Installed) =>
     ['redis-cli', ['sh', 'writer.sh']],
   ]);
 
-/** It has a new cluster, so that a restarted node has little to replay. */
-export async function programs(fixture: Fixture, installed: Installed): Promise<string> {
-  const cluster = await fixture.cluster();
+/** It needs a new cluster, so that a restarted node has little to replay. */
+export async function programs(
+  fixture: Fixture,
+  installed: Installed,
+  given?: Cluster,
+): Promise<string> {
+  const cluster = given ?? (await fixture.cluster());
   const start = writerStarter(fixture, installed);
   const commands = writersOf(installed);
   const { port } = cluster.member(cluster.others(await cluster.untilLeader())[0]!);

@@ -72,6 +72,8 @@ export interface Cells {
   readonly hash: number;
 
   seek(rank: number): boolean;
+  /** Drops the current cell, which may be the copy of a cold value. */
+  forgetCell(): void;
   find(key: Span): boolean;
   /** Only in ORDER.BYTES: moves to the first cell whose key is at least `key`. Returns its rank, or `count`. */
   seekFrom(key: Span): number;

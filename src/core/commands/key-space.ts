@@ -23,11 +23,11 @@ export interface StringKey {
 export interface KeySpace extends RequestMeter {
   /** The group's feature level. A new option or a changed result must depend on it. */
   readonly level: number;
-  /** The key that a word names. Null: it has another type. */
-  string(args: Arguments, word: number): StringKey | null;
+  /** The key that a word names. Null: it has another type. With `isHeadOnly`, only `bytes` and `range` fetch a cold value. */
+  string(args: Arguments, word: number, isHeadOnly?: boolean): StringKey | null;
   /** A key of any type, only for `replace` and `remove`. */
   anyKey(args: Arguments, word: number): StringKey;
-  /** The same for a name that is no word. `name` must not change. */
+  /** The same for a name that is no word, with `isHeadOnly`. `name` must not change. */
   named(name: Uint8Array): StringKey;
   /** The key that a word names. Null: it has another type. */
   collection(args: Arguments, word: number, type: CollectionType): Collection | null;

@@ -2,7 +2,7 @@
 import { HEAD_ONLY, newRecordView, readRecord } from '../table/record.ts';
 import type { Slab } from '../table/slab.ts';
 
-const BORROWED_BYTES_MAX = 32 * 1024 * 1024;
+export const BORROWED_BYTES_MAX = 32 * 1024 * 1024;
 const NONE = new Uint8Array(0);
 
 /** The fields of a draft's key that borrowing needs. ../transactions/draft-key.ts explains them. */

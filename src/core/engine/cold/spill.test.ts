@@ -4,7 +4,8 @@ import { checkWholeStore } from '../../apply/check.ts';
 import { keyed, put, Replica } from '../../apply/testing/fixture.ts';
 import { call, reply, type Words } from '../../apply/testing/fixture-words.ts';
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
-import { OPERATION, VALUE_BYTES_MAX } from '../../types.ts';
+import { OPERATION, STATUS, VALUE_BYTES_MAX } from '../../types.ts';
+import { BORROWED_BYTES_MAX } from './borrowed.ts';
 import { exportSnapshot } from './export.ts';
 import { Batch, gather } from './spill.ts';
 import { Sweep } from './sweep.ts';
@@ -233,4 +234,30 @@ test('a damaged value is refused by a read, a sweep and an export, until it is g
   expect(() => other.replica.get('large')).toThrow(DamagedValue);
   reply(store.replica, 'DEL large');
   expect(store.sweep()).toEqual([true]);
+});
+
+test('a command reads no cold value that it refuses or does not need', () => {
+  const store = new ColdReplica();
+  const names = many(20, (n) => [`bitmap${n}`]);
+  reply(store.replica, ['SETRANGE', 'bitmap0', `${VALUE_BYTES_MAX - 1}`, 'x']);
+  for (const name of names.slice(1)) reply(store.replica, ['SET', name, text(1000)]);
+  store.spill();
+  const { status } = store.replica.one(call(['BITOP', 'OR', 'all', ...names]));
+  expect(status).toBe(STATUS.TRANSACTION_TOO_LARGE);
+  expect(reply(store.replica, ['JSON.MGET', ...names, '$'])).toContain('*20');
+  expect(reply(store.replica, 'HGET bitmap0 field')).toContain('WRONGTYPE');
+  expect(store.cold.reads).toBe(0);
+  expect(reply(store.replica, 'BITOP AND both bitmap1 bitmap2', 'GET both')).toContain(text(1000));
+});
+
+test('open collections drop their copies of cold elements once those are many', () => {
+  const store = new ColdReplica();
+  const element = text(BORROWED_BYTES_MAX / 8);
+  for (let n = 0; n < 8; n++) reply(store.replica, ['HSET', `hash${n}`, 'field', element]);
+  store.spill();
+  const lengths = Array.from({ length: 8 }, (_, n) => `HSTRLEN hash${n} field`);
+  const replies = reply(store.replica, 'HSTRLEN hash0 field', ...lengths, 'HSTRLEN hash0 field');
+  expect(replies.split(`:${element.length}`)).toHaveLength(11);
+  // The second command has used the first one's copy, and the last has not.
+  expect(store.cold.reads).toBe(9);
 });

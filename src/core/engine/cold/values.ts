@@ -77,6 +77,8 @@ export class ColdValues {
   /** Borrowed values, and those of them that were not prefetched. */
   reads = 0;
   blockingReads = 0;
+  /** The blobs that cursors have borrowed since they last had to drop their copies. */
+  blobBytes = 0;
   /** The store's owner keeps these four. Its running tasks on the files, and whether they must end. */
   tasks = 0;
   isClosing = false;

@@ -120,6 +120,11 @@ export class Cursor {
   /** Keeps no region alive. */
   release(): void {
     this.leaf = NONE;
+    this.forgetCell();
+  }
+
+  /** Keeps no copy of a cold blob alive. The next seek loads a cell again. */
+  forgetCell(): void {
     this.key.source = NONE;
     this.value.source = NONE;
     this.#other.source = NONE;
@@ -481,6 +486,7 @@ export class Cursor {
       const record = newRecordView();
       readRecord(part.source, this.space.pages.slab.offsetAt(address), record);
       this.#borrowed = { id, record };
+      this.space.pages.slab.cold.blobBytes += record.valueBytes;
     }
     part.source = this.#borrowed.record.bytes;
     part.at = this.#borrowed.record.valueAt;

@@ -1,9 +1,11 @@
 /** The collections of a draft, and the memory that their small cells use. Both are reused. */
+
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Times } from '../../commands/cells/expiring-fields.ts';
 import { type CollectionType, TYPE } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import { BORROWED_BYTES_MAX } from '../cold/borrowed.ts';
 import type { StoreState } from '../state.ts';
 import type { KeyHash } from '../table/key-hash.ts';
 import type { Draft } from '../transactions/draft.ts';
@@ -171,6 +173,10 @@ export class DraftCollections implements Workspace {
       else if ((expiring ?? cells).count === 0 && !type.staysEmpty) this.#draft.remove(key);
     }
     if (this.#draft.isInLongScript && this.level >= SINCE.fullerScripts) this.#closeUnchanged();
+    const { cold } = this.pages.slab;
+    if (cold.blobBytes < BORROWED_BYTES_MAX) return;
+    cold.blobBytes = 0;
+    for (const { sequences } of this.#open) for (const each of sequences) each.forgetCell();
   }
 
   /**

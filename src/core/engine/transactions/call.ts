@@ -239,31 +239,31 @@ export class StoreCall implements Translation, KeySpace {
     return Math.floor((mixed(this.#sample) / 2 ** 32) * bound);
   }
 
-  string(args: Arguments, word: number): StringKey | null {
-    const key = this.anyKey(args, word);
+  string(args: Arguments, word: number, isHeadOnly = false): StringKey | null {
+    const key = this.anyKey(args, word, isHeadOnly);
     return key.type === TYPE.STRING ? key : null;
   }
 
-  anyKey(args: Arguments, word: number): DraftKey {
-    const key = this.#find(args, word);
+  anyKey(args: Arguments, word: number, isHeadOnly = false): DraftKey {
+    const key = this.#find(args, word, isHeadOnly);
     this.#draft.countLookup(key);
     return key;
   }
 
   named(name: Uint8Array): StringKey {
-    return this.#draft.find(name, 0, name.length, this.database);
+    return this.#draft.find(name, 0, name.length, this.database, HEAD_ONLY);
   }
 
   collection(args: Arguments, word: number, type: CollectionType): Collection | null {
-    return this.#draft.collections.ofType(this.anyKey(args, word), type);
+    return this.#draft.collections.ofType(this.anyKey(args, word, HEAD_ONLY), type);
   }
 
   sourceCollection(args: Arguments, word: number, type: CollectionType): Collection | null {
-    return this.#draft.collections.sourceOfType(this.anyKey(args, word), type);
+    return this.#draft.collections.sourceOfType(this.anyKey(args, word, HEAD_ONLY), type);
   }
 
   collectionAt(word: number): Collection | null {
-    const key = this.#find(this.args, word);
+    const key = this.#find(this.args, word, HEAD_ONLY);
     return key.type === TYPE.STRING ? null : this.#draft.collections.of(key);
   }
 
@@ -316,6 +316,7 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   range(key: StringKey, from: number, to: number): Uint8Array {
+    if ((key as DraftKey).isUnread) this.#draft.borrowed.add(this.state.slab, key as DraftKey);
     return readRange(key as DraftKey, from, to);
   }
 

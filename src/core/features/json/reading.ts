@@ -111,5 +111,6 @@ export const mget = jsonCommand(function* (call) {
       } else if (nodes.length > 0) out.span(tree.text(nodes[0]!));
       else out.null();
     }
+    document?.cells.forgetCell();
   }
 });

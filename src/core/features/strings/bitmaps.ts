@@ -154,7 +154,8 @@ const bitop: Run = (args, keys, out) => {
   if (!keys.charge(SOURCE_WORK_BYTES * (args.count - 3))) return;
   const sources: StringKey[] = [];
   for (let word = 3; word < args.count; word++) {
-    const source = keys.string(args, word);
+    // Cold values are fetched only after the charge below has bounded their sum.
+    const source = keys.string(args, word, true);
     if (source === null) return out.error(WRONG_TYPE_TEXT);
     sources.push(source);
   }

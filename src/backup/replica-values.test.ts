@@ -172,3 +172,12 @@ test('without a folder for scratch files, a restore warns and keeps the values i
   expect(said).toHaveBeenCalledWith(expect.stringContaining('values stay in memory'));
   expect(await contentOf(target)).toEqual(await contentOf(node));
 });
+
+test('a backup of a sole node with a damaged value fails, and does not wait for ever', async () => {
+  const node = await coldNode();
+  for (const name of readdirSync(node.path).filter((it) => it.endsWith('.values'))) {
+    const path = join(node.path, name);
+    writeFileSync(path, new Uint8Array(statSync(path).size), { flag: 'r+' });
+  }
+  await expect(node.backUp(new MemoryPlace())).rejects.toThrow(/has a damaged value/);
+});

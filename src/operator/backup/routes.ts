@@ -228,6 +228,10 @@ export class BackupRoutes {
     const exported = files.files.findLast(
       (it) => it.index >= index && it.exported !== null && it.status === 'whole',
     );
+    // Otherwise each failed export would lead to another snapshot, and the backup would wait for ever.
+    if (exported === undefined && store.slab.cold.damagedFiles > 0) {
+      return refusal(503, 'SNAPSHOT_DAMAGED', 'a value file of this node has a damaged value');
+    }
     const file =
       exported ?? (raft.snapshotIndex < index ? null : findFile(files, raft.snapshotIndex));
     if (file === null || file.status === 'damaged') {

@@ -1,8 +1,14 @@
 /** A power cut under load loses no acknowledged write, whichever way the node syncs. The node stops. */
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import { BACKUP_PATH } from '../../../src/operator/backup/types.ts';
+import { CHANGE_HEADER } from '../../../src/operator/http/access.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import { COLD_FLAGS, coldCountsOf } from '../harness/cold-values.ts';
 import { type Fixture, systemTest } from '../harness/fixture.ts';
 import { ask, connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { sized } from '../harness/size.ts';
@@ -101,6 +107,90 @@ for (const way of WAYS) {
     { needs },
   );
 }
+
+const textFor = (key: string): string => `${key} `.repeat(100);
+
+/** Sets new keys and reads old ones until the node fails. */
+async function writeValues(cluster: Cluster, prefix: string, acknowledged: string[]) {
+  const connection = connect(cluster.address(1));
+  for (let n = 1; ; n++) {
+    const [key, old] = [`${prefix}:${n}`, acknowledged[(n * 7919) % acknowledged.length] ?? 'none'];
+    const commands = [
+      ['SET', key, textFor(key)],
+      ['GET', old],
+    ];
+    const replies = await connection.pipeline(commands).catch(() => null);
+    if (replies === null || textOf(replies[0]!) !== 'OK') return connection.close();
+    acknowledged.push(key);
+  }
+}
+
+function untilMore(acknowledged: readonly string[]): Promise<void> {
+  const goal = acknowledged.length + 100 * WRITERS;
+  return until('more writes', PATIENCE_MS, async () => acknowledged.length >= goal);
+}
+
+/** The next start then needs a snapshot that names value files. */
+async function takeSnapshot(cluster: Cluster, disk: VolatileDisk): Promise<void> {
+  const snapshots = () =>
+    readdirSync(join(disk.folder, 'apex-1')).filter((it) => it.endsWith('.snapshot'));
+  const before = snapshots();
+  await until('a snapshot', PATIENCE_MS, async () => {
+    if (snapshots().some((name) => !before.includes(name))) return true;
+    const health = await cluster.health(1);
+    if (health === null) return false;
+    const query = `cluster=${health.cluster}&group=0&index=${health.groups[0]!.appliedIndex}`;
+    const url = `http://${cluster.httpAddress(1)}${BACKUP_PATH}/snapshot?${query}`;
+    const answer = await fetch(url, { method: 'POST', headers: { [CHANGE_HEADER]: '1' } });
+    await answer.body?.cancel();
+    assert.ok(answer.ok, `the request for a snapshot got the status ${answer.status}`);
+    return false;
+  });
+}
+
+systemTest(
+  'cold: a power cut loses no value that has left memory',
+  async (fixture) => {
+    const disk = await VolatileDisk.create(fixture);
+    const argsOf = (own: readonly string[]) => [
+      'serve',
+      ...own,
+      '--wal-dir',
+      disk.folder,
+      ...COLD_FLAGS,
+    ];
+    const cluster = await fixture.cluster({ size: 1, argsOf });
+    const acknowledged: string[] = [];
+    const cuts = sized(2, 2, 20);
+    for (let cut = 0; cut < cuts; cut++) {
+      const writing = Array.from({ length: WRITERS }, (_, at) =>
+        writeValues(cluster, `${cut}:${at}`, acknowledged),
+      );
+      await untilMore(acknowledged);
+      await takeSnapshot(cluster, disk);
+      await untilMore(acknowledged);
+      await disk.cutPower();
+      await Promise.all([...writing, cluster.member(1).process!.ended]);
+      await disk.restorePower();
+      await cluster.bringBack(1);
+      await until('all values in files', PATIENCE_MS, async () => {
+        const { keys, coldValues } = await coldCountsOf(cluster, 1);
+        return coldValues === keys;
+      });
+      const before = (await coldCountsOf(cluster, 1)).coldReads;
+      const connection = connect(cluster.address(1));
+      const replies = await connection.pipeline(acknowledged.map((key) => ['GET', key]));
+      connection.close();
+      assert.deepEqual(
+        acknowledged.filter((key, at) => textOf(replies[at]!) !== textFor(key)),
+        [],
+      );
+      assert.ok((await coldCountsOf(cluster, 1)).coldReads - before >= acknowledged.length);
+    }
+    return `${acknowledged.length} values, ${cuts} cuts`;
+  },
+  { needs },
+);
 
 systemTest(
   'unsafe: the same cut does lose writes that were not synced',

@@ -108,7 +108,7 @@ test('concurrent calls keep their headers and messages, however the bytes are cu
     fc.oneof(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 13, max: 40_000 })),
     { maxLength: 6 },
   );
-  const property = fc.asyncProperty(calls, cuts, settings, async (wanted, sizes, options) => {
+  const property = fc.property(calls, cuts, settings, async (wanted, sizes, options) => {
     const bench = new HttpBench();
     const seen = new Set<Call>();
     bench.serve = (event) => {

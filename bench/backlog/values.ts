@@ -46,7 +46,7 @@ export async function send(server: Server, requests: Requests): Promise<void> {
   const connection = connect(addressOf(server));
   const sizeAt = (first: number): number => Math.min(batch, count - first);
   try {
-    for (let [sent, answered] = [0, 0]; answered < count; ) {
+    for (let [sent, answered] = [0, 0]; answered < count;) {
       for (; sent < Math.min(count, answered + BATCHES_IN_FLIGHT * batch); sent += batch) {
         const commands = Array.from({ length: sizeAt(sent) }, (_, at) => wordsOf(sent + at));
         connection.write(encodeCommands(commands));

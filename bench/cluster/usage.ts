@@ -44,7 +44,7 @@ function keyOf(at: number): readonly [prefix: string, name: string, bytes: numbe
 /** Returns the bytes of each prefix. */
 async function fill(link: RespConnection, keyCount: number): Promise<Map<string, number>> {
   const truth = new Map<string, number>();
-  for (let from = 0; from < keyCount; ) {
+  for (let from = 0; from < keyCount;) {
     const batches: string[][] = [];
     for (; batches.length < 20 && from < keyCount; from += BATCH_KEYS) {
       const words = ['MSET'];
@@ -145,7 +145,7 @@ async function measure(
   const slowdowns = reportOf(comparisons, { p99us: 'p99 µs' });
 
   await get('cluster/activity');
-  for (const stopAt = performance.now() + IDLE_MS; performance.now() < stopAt; ) {
+  for (const stopAt = performance.now() + IDLE_MS; performance.now() < stopAt;) {
     const reads = Array.from({ length: 100 }, () => [
       'GET',
       Math.random() < 0.1 ? HOT_KEY : randomKey(keyCount),

@@ -152,7 +152,7 @@ export class CostWorld {
 
   /** The turn for a pass's input may run after this function's immediate, so one pass is too few. */
   async #untilQuiet(): Promise<void> {
-    for (let quietPasses = 0; quietPasses < 2; ) {
+    for (let quietPasses = 0; quietPasses < 2;) {
       const { readings } = this.#time;
       await nextPass();
       quietPasses = this.#time.readings === readings ? quietPasses + 1 : 0;

@@ -92,7 +92,7 @@ const NATIVE: Api = {
     const watches = keys.map((key, n) => `CHANGES WATCH ${n} KEY ${key} AFTER ${1 + (n % STARTS)}`);
     connection.write(encodeCommands(['HELLO 3', ...watches].map((line) => line.split(' '))));
     const reader = new WatchReader();
-    for (const endAt = Date.now() + PATIENCE_MS; Date.now() < endAt; ) {
+    for (const endAt = Date.now() + PATIENCE_MS; Date.now() < endAt;) {
       const replies = await connection.readSome(PATIENCE_MS);
       assert(replies.length > 0, `the connection was lost: ${connection.lostBecause}`);
       for (const news of replies.flatMap((it) => (it.kind === '>' ? reader.read(it) : []))) {

@@ -66,7 +66,7 @@ async function besideEtcd({ rounds, writes, warmUp, only }: Flags): Promise<Repo
 async function stall(server: Server, puts: NativePlan): Promise<Figures> {
   const socket = net.connect(addressOf(server));
   socket.write(encodeCommands([['HELLO', '3'], 'CHANGES WATCH w PREFIX key:'.split(' ')]));
-  for (let text = ''; !text.includes('start'); ) text += await once(socket, 'data');
+  for (let text = ''; !text.includes('start');) text += await once(socket, 'data');
   socket.pause();
   const before = residentMibOf(server.pids[0]!);
   await sendNative(server, puts);

@@ -42,7 +42,7 @@ function writeOf(key: number, turn: number): string[] {
 
 async function write(source: RespConnection, { keys, writes }: Plan, stop: AbortSignal) {
   const since = performance.now();
-  for (let sent = 0; !stop.aborted; ) {
+  for (let sent = 0; !stop.aborted;) {
     await sleep(TICK_MS);
     const length = Math.ceil((writes * (performance.now() - since)) / 1000) - sent;
     await source.pipeline(

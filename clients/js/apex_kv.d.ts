@@ -5,8 +5,7 @@ export type Bytes = string | Uint8Array;
 
 /** `HOST:PORT`, several with commas, or a list. An IPv6 host stands in brackets. */
 export type Addresses =
-  | string
-  | readonly (string | { readonly host: string; readonly port: number })[];
+  string | readonly (string | { readonly host: string; readonly port: number })[];
 
 /** The files are in PEM form. They are read for each new connection. */
 export interface TlsOptions {

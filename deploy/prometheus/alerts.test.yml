@@ -299,9 +299,18 @@ tests:
 
   - interval: 1m
     input_series:
-      - { series: 'apex_limit_used_ratio{job="apex-kv",instance="kv1:9001",limit="memory"}', values: 0.9x30 }
-      - { series: 'apex_limit_used_ratio{job="apex-kv",instance="kv2:9001",limit="memory"}', values: 0.7x30 }
-      - { series: 'apex_limit_used_ratio{job="apex-kv",instance="kv2:9001",limit="quota"}', values: 0.9x30 }
+      - {
+          series: 'apex_limit_used_ratio{job="apex-kv",instance="kv1:9001",limit="memory"}',
+          values: 0.9x30,
+        }
+      - {
+          series: 'apex_limit_used_ratio{job="apex-kv",instance="kv2:9001",limit="memory"}',
+          values: 0.7x30,
+        }
+      - {
+          series: 'apex_limit_used_ratio{job="apex-kv",instance="kv2:9001",limit="quota"}',
+          values: 0.9x30,
+        }
       - { series: 'apex_value_damage_total{job="apex-kv",instance="kv1:9001"}', values: 0 1x70 }
     alert_rule_test:
       - alertname: ApexMemoryNearlyFull

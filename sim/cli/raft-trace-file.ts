@@ -27,7 +27,7 @@ export class RaftTraceFile {
   #flush(): void {
     const bytes = Buffer.from(this.#waiting);
     this.#waiting = '';
-    for (let at = 0; at < bytes.length; ) at += writeSync(this.#file, bytes, at);
+    for (let at = 0; at < bytes.length;) at += writeSync(this.#file, bytes, at);
   }
 }
 

@@ -72,7 +72,7 @@ export class Shrinker {
   async #shrinkStrikes(): Promise<void> {
     let strikes = this.#report.strikes.map(({ name }) => name);
     if (strikes.length === 0 || !(await this.#keeps({ strikes }))) return;
-    for (let parts = 2; strikes.length > 0; ) {
+    for (let parts = 2; strikes.length > 0;) {
       const size = Math.ceil(strikes.length / parts);
       const left = await this.#withoutOnePart(strikes, size);
       if (left !== null) {

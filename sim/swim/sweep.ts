@@ -148,7 +148,7 @@ function crashOne(world: SweepWorld): Measurement['detections'][number] {
   victim.stop();
   let first = 0;
   let last = 0;
-  for (let late = members.length; late > 0 && last < DETECTION_PERIODS_MAX; ) {
+  for (let late = members.length; late > 0 && last < DETECTION_PERIODS_MAX;) {
     runPeriods(world, 1);
     last++;
     late = disagreeingMembers(members, victim, ['dead', 'forgotten']).length;

@@ -45,7 +45,7 @@ export class SparseBytes {
 
   /** Copies page by page with no temporary buffer. This is most of the cost of a sync. */
   copySectors(first: number, end: number, from: SparseBytes): void {
-    for (let sector = first; sector < end; ) {
+    for (let sector = first; sector < end;) {
       const number = Math.floor(sector / PAGE_SECTORS);
       const next = Math.min(end, (number + 1) * PAGE_SECTORS);
       const within = (sector % PAGE_SECTORS) * SECTOR_BYTES;

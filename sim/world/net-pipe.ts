@@ -61,7 +61,7 @@ export class Pipe {
       return first;
     }
     const bytes = pool.blank(size);
-    for (let at = 0; at < size; ) at += this.moveInto(bytes, at);
+    for (let at = 0; at < size;) at += this.moveInto(bytes, at);
     return bytes;
   }
 

@@ -62,7 +62,7 @@ export function replyFromCells(
 
 function cellsOf({ bytes, valueAt, valueBytes }: RecordView): [key: string, value: string][] {
   const cells: [string, string][] = [];
-  for (let at = valueAt + TYPED.META + SMALL_HEAD_BYTES; at < valueAt + valueBytes; ) {
+  for (let at = valueAt + TYPED.META + SMALL_HEAD_BYTES; at < valueAt + valueBytes;) {
     const parts = latin1(bytes.subarray(at + CELL_HEAD_BYTES, at + getU16(bytes, at)));
     const keyBytes = getU16(bytes, at + 2);
     cells.push([parts.slice(0, keyBytes), parts.slice(keyBytes)]);

@@ -46,7 +46,7 @@ async function fullSource(): Promise<LoneNode> {
       () => false,
       () => true,
     );
-  for (let n = 0; !(await isRefused(article(n))); ) n++;
+  for (let n = 0; !(await isRefused(article(n)));) n++;
   for (let bytes = 4096; bytes >= 1; bytes /= 2)
     await isRefused(['APPEND', 'rest', 'x'.repeat(bytes)]);
   return source;

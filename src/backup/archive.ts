@@ -56,7 +56,7 @@ export async function* inOrder<Item, Result>(
   work: (item: Item) => Promise<Result>,
 ): AsyncGenerator<Result> {
   const running: Promise<Result>[] = [];
-  for (let next = 0; next < items.length || running.length > 0; ) {
+  for (let next = 0; next < items.length || running.length > 0;) {
     while (next < items.length && running.length < READS_AT_ONCE) {
       running.push(work(items[next++]!));
       // It is awaited in its turn.

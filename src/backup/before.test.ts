@@ -35,7 +35,7 @@ test.each([1, 3])(
     await node.run('HSET hash field value', ...names.map((name) => ['SET', name, 'old']));
     const post = { method: 'POST', headers: { 'x-apex-kv': '1' } };
     const pattern = encodeURIComponent("it's é:*");
-    for (let cursor = '0'; cursor !== null; ) {
+    for (let cursor = '0'; cursor !== null;) {
       const step = await fetch(`${api}/delete-matching?pattern=${pattern}&cursor=${cursor}`, post);
       ({ cursor } = (await step.json()) as { cursor: string });
     }

@@ -53,7 +53,7 @@ export class CatalogScan implements Catalog {
     this.#heldBytes += piece.length;
     if (this.#heldBytes < this.#wantedBytes) return;
     let bytes = Buffer.concat(this.#held);
-    for (this.#wantedBytes = BLOCK_HEADER_BYTES; bytes.length >= BLOCK_HEADER_BYTES; ) {
+    for (this.#wantedBytes = BLOCK_HEADER_BYTES; bytes.length >= BLOCK_HEADER_BYTES;) {
       const header = readBlockHeader(bytes, 0);
       if (typeof header === 'string') {
         this.#left = 0;
@@ -72,7 +72,7 @@ export class CatalogScan implements Catalog {
 
   #readRecords(block: Uint8Array, end: number): void {
     const record = newRecordView();
-    for (let at = BLOCK_HEADER_BYTES; at > 0 && at < end; ) {
+    for (let at = BLOCK_HEADER_BYTES; at > 0 && at < end;) {
       const table = itemDatabase(block, at);
       at = readItem(block, at, end, record);
       if (at < 0 || table !== CATALOG) continue;

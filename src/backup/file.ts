@@ -204,7 +204,7 @@ export class BackupFile<Known extends Manifest = Manifest> {
   async *payloads(section: Section): AsyncGenerator<Buffer> {
     const hash = sha256();
     let held: Buffer = Buffer.alloc(0);
-    for (let at = section.start; at < section.end; ) {
+    for (let at = section.start; at < section.end;) {
       const wrong = () => damaged(this.path, `has a damaged chunk at byte ${at}`);
       if (held.length < CHUNK_HEADER_BYTES) held = await this.#more(held, at, section);
       const size = held.length < 4 ? 0 : CHUNK_HEADER_BYTES + held.readUInt32LE(0);

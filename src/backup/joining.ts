@@ -36,7 +36,7 @@ async function entryIn(
   const { log, chunks } = await openLog(archive, file);
   if (log.index === index && log.stamp !== undefined) return boundsOfMark(log);
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const header = readEntryHeader(chunk, at, chunk.length);
       if (header === null) return null;
       if (header.index === index) return boundsOf(header);

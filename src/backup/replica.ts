@@ -53,7 +53,7 @@ export function headIn(bytes: Uint8Array, group: number): SnapshotHead | null {
 
 /** The entries that lie back to back in `chunk`. Null stands for the first invalid one. */
 export function* entriesIn(chunk: Uint8Array): Generator<Uint8Array | null> {
-  for (let at = 0; at < chunk.length; ) {
+  for (let at = 0; at < chunk.length;) {
     const header = readEntryHeader(chunk, at, chunk.length);
     const end = at + ENTRY_HEADER_BYTES + (header?.bodyBytes ?? chunk.length);
     yield end > chunk.length ? null : chunk.subarray(at, end);
@@ -195,7 +195,7 @@ export async function replay(replica: Replica, job: Replay): Promise<void> {
   const end = job.logs.reduce((most, { index }) => Math.max(most, index), 0);
   const neededOf = (logs: readonly LogFile[]): LogFile[] =>
     outermost(logs).filter(({ after, index }) => index > state.appliedIndex && after < end);
-  for (let logs = neededOf(job.logs); ; ) {
+  for (let logs = neededOf(job.logs); ;) {
     const gone = await replayFiles(replica, { ...job, logs }, end).catch(
       expecting('BACKUP_NOT_FOUND'),
     );

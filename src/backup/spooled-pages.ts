@@ -70,7 +70,7 @@ export class SpooledPages implements Pick<Pages, 'addressOf' | 'pageAt' | 'blobA
 
   /** The slot of this id, or the free one where it belongs. No page has the id 0. */
   #find(id: number): { slot: DataView; slotPosition: number } {
-    for (let home = Math.floor((PageHash.highOf(id) / 2 ** 32) * this.#slots); ; ) {
+    for (let home = Math.floor((PageHash.highOf(id) / 2 ** 32) * this.#slots); ;) {
       const position = this.#start + home * SLOT_BYTES;
       const { buffer } = readAt(this.#fd, position, SLOTS_READ * SLOT_BYTES);
       for (let at = 0; at < buffer.byteLength; at += SLOT_BYTES, home++) {

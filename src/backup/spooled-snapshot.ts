@@ -57,14 +57,14 @@ export class SpooledSnapshot {
     for await (const chunk of chunks) {
       if (bytes === 0) head = headIn(chunk, group);
       if (head === null) throw new BackupError(TOO_NEW.code, `a snapshot: ${TOO_NEW.detail}`);
-      for (const start = bytes; bytes < start + chunk.length; ) {
+      for (const start = bytes; bytes < start + chunk.length;) {
         const rest = chunk.subarray(bytes - start);
         bytes += (await file.write(rest, 0, rest.length, bytes)).bytesWritten;
       }
     }
     const snapshot = new SpooledSnapshot(file.fd, head!, bytes);
     const start = new Uint8Array(BLOCK_HEADER_BYTES);
-    for (let position = 0; position < bytes; ) {
+    for (let position = 0; position < bytes;) {
       await file.read(start, 0, start.length, position);
       const header = readBlockHeader(start, 0);
       assert(typeof header !== 'string', 'internal', 'a checked snapshot has an invalid block');
@@ -90,7 +90,7 @@ export class SpooledSnapshot {
   #index(position: number, length: number): void {
     const block = { position, length, tables: 0 };
     const [bytes, record] = [readAt(this.#fd, position, length), newRecordView()];
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const table = itemDatabase(bytes, at);
       at = readItem(bytes, at, length, record);
       assert(at > 0, 'internal', 'a checked snapshot has an invalid record');
@@ -108,7 +108,7 @@ export class SpooledSnapshot {
     for (const { position, length, tables } of this.#blocks) {
       if ((tables & (1 << table)) === 0) continue;
       const bytes = readAt(this.#fd, position, length);
-      for (let at = 0; at < length; ) {
+      for (let at = 0; at < length;) {
         const isWanted = itemDatabase(bytes, at) === table;
         at = readItem(bytes, at, length, record);
         if (!isWanted) continue;

@@ -41,7 +41,7 @@ export function remember<Key, Value>(
 /** A binary search. `holds` is true for the first few of `count` places and for no others. Returns how many. */
 export function countWhile(count: number, holds: (place: number) => boolean): number {
   let low = 0;
-  for (let high = count; low < high; ) {
+  for (let high = count; low < high;) {
     const middle = (low + high) >>> 1;
     if (holds(middle)) low = middle + 1;
     else high = middle;

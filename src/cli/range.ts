@@ -59,7 +59,7 @@ function noteAddressAsBound(prefix: string, bound: string | undefined): void {
 }
 
 async function* pagesOf(client: ApexClient, first: RangeRequest, most: number) {
-  for (let left = most, { bounds } = first; left > 0; ) {
+  for (let left = most, { bounds } = first; left > 0;) {
     const limit = Math.min(left, PAGE_KEYS);
     const { rows, hasMore } = await readRange(client, { ...first, bounds, limit });
     yield rows;

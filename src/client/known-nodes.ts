@@ -51,7 +51,7 @@ export class KnownNodes {
 
   /** The given addresses come first, because they may be the only ones that reach the nodes. */
   *#addresses(): Generator<Address> {
-    for (const taken = new Set<string>(); taken.size < ADDRESSES_MAX; ) {
+    for (const taken = new Set<string>(); taken.size < ADDRESSES_MAX;) {
       const next = [...this.#given, ...this.#learned].find((it) => !taken.has(addressText(it)));
       if (next === undefined) return;
       taken.add(addressText(next));

@@ -9,11 +9,7 @@ import { type RespReply, textOf } from '../core/protocol/resp/client.ts';
 
 /** The further codes are never printed. OTHER stands for a reply without a code. */
 export type RefusalCode =
-  | ErrorCode
-  | keyof typeof NOT_APPLIED
-  | 'SEAL_CLAIMED'
-  | 'NO_DATABASE'
-  | 'OTHER';
+  ErrorCode | keyof typeof NOT_APPLIED | 'SEAL_CLAIMED' | 'NO_DATABASE' | 'OTHER';
 
 export interface Refusal {
   readonly code: RefusalCode;

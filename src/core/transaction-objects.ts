@@ -66,7 +66,7 @@ export function encodeTransaction(
 /** The rows in the value of a transaction's VALUE result. Their values are views. */
 export function decodeRows(bytes: Uint8Array): TxRow[] {
   const rows: TxRow[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const value = stringAt(bytes, at + 12);
     rows.push({ status: bytes[at]!, revision: getU64BE(bytes, at + 4), value });
     at += TX_ROW_BYTES + value.length;

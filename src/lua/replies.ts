@@ -306,7 +306,7 @@ export class ReplyWriter {
     for (lua.pushNil(); lua.next(); lua.pop()) count++;
     if (isMap) out.map(count);
     else out.set(count);
-    for (lua.pushNil(); lua.next(); ) {
+    for (lua.pushNil(); lua.next();) {
       lua.pushCopy(-2);
       this.write(out, depth);
       if (isMap) this.write(out, depth);

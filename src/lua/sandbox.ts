@@ -246,7 +246,7 @@ export class Sandbox {
     const isTable = lua.type(-1) === TYPE.TABLE;
     if (isTable && !lua.isReadOnly(lua.pointer(-1))) {
       lua.setReadOnly(lua.pointer(-1), true);
-      for (lua.pushNil(); lua.next(); ) this.#freeze();
+      for (lua.pushNil(); lua.next();) this.#freeze();
       if (lua.c.lua_getmetatable(lua.state, -1) !== 0) this.#freeze();
     } else if (!isTable && lua.c.lua_getmetatable(lua.state, -1) !== 0) this.#freeze();
     lua.pop();

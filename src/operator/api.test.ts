@@ -115,7 +115,7 @@ describe('keys', () => {
     const keys = ['p%FF', 'p%FF%00', 'p%FF%20%2B', 'p%FF/../x'];
     for (const key of [...keys, 'other']) await ask(`PUT /api/v1/kv/${key}`, CHANGE, key);
     const found: string[] = [];
-    for (let cursor: string | null = '0'; cursor !== null; ) {
+    for (let cursor: string | null = '0'; cursor !== null;) {
       const page: KeyPage = JSON.parse(
         (await ask(`GET /api/v1/keys?prefix=p%ff&count=2&cursor=${cursor}`)).text,
       );

@@ -34,7 +34,7 @@ test('pages of log lines are bounded, and together hold each kept line once', ()
   const fields = { component: 'node', event: 'test' };
   for (let at = 0; at < 600; at++) lines.add('info', fields, '\x1b'.repeat(at * 10));
   const numbers: number[] = [];
-  for (let after = 'from an earlier process.590'; ; ) {
+  for (let after = 'from an earlier process.590'; ;) {
     const page = logPage({ self: 1, lines }, new URLSearchParams({ after }));
     expect(JSON.stringify(page).length).toBeLessThan(UPDATE_BYTES_MAX);
     if (page.lines.length === 0) break;

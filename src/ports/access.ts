@@ -21,11 +21,7 @@ export type CloseCause =
 
 /** A limit of memory at which a node refuses a request, and keeps the connection. */
 export type ClientLimit =
-  | 'etcd-snapshots'
-  | 'etcd-streams'
-  | 'etcd-watchers'
-  | 'etcd-waiting-calls'
-  | 'watches';
+  'etcd-snapshots' | 'etcd-streams' | 'etcd-watchers' | 'etcd-waiting-calls' | 'watches';
 
 export interface ClosedClient {
   readonly cause: CloseCause;

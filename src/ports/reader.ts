@@ -121,15 +121,7 @@ export type ReaderEvent =
     };
 
 export type ReadCommand =
-  | 'get'
-  | 'mget'
-  | 'exists'
-  | 'hget'
-  | 'hmget'
-  | 'hgetall'
-  | 'hexists'
-  | 'sismember'
-  | 'smembers';
+  'get' | 'mget' | 'exists' | 'hget' | 'hmget' | 'hgetall' | 'hexists' | 'sismember' | 'smembers';
 
 export interface ReadCounts {
   /** Every answered read is in one row. `micros` is the row's mean, from arrival to reply. */

@@ -37,7 +37,7 @@ const endOfWord = (json: string, from: number): number =>
 /** Strings, literals, marks, and empty objects and arrays. */
 export function jsonWords(json: string): string[] {
   const words: string[] = [];
-  for (let at = skipBlanks(json, 0); at < json.length; ) {
+  for (let at = skipBlanks(json, 0); at < json.length;) {
     const end = endOfWord(json, at);
     words.push(json.slice(at, end));
     at = skipBlanks(json, end);
@@ -96,7 +96,7 @@ function childAt(json: string, parent: JsonNode, from: number, index: number): J
 
 /** Yields the way from the root to each value, in the order of the text. It reuses one array. */
 export function* jsonPaths(json: string): Generator<readonly JsonNode[]> {
-  for (const path = [jsonRoot(json)]; path.length > 0; ) {
+  for (const path = [jsonRoot(json)]; path.length > 0;) {
     yield path;
     let last = path.at(-1)!;
     if (hasChildren(last)) {

@@ -109,7 +109,7 @@ export class Pages {
 
   async *#chunks(type: ChunkedType): AsyncGenerator<Part> {
     let last: Uint8Array | null = null;
-    for (let iterator = '0'; ; ) {
+    for (let iterator = '0'; ;) {
       const [next, bytes] = (await this.#ask(() => [type.scanCommand, this.#key, iterator])).items;
       iterator = textOf(next!)!;
       if (iterator === '0') return;
@@ -143,7 +143,7 @@ export class Pages {
   }
 
   async *#listPages(): AsyncGenerator<{ type: 'list'; elements: Uint8Array[] }> {
-    for (let at = 0, isLast = false; !isLast; ) {
+    for (let at = 0, isLast = false; !isLast;) {
       const page = await this.#ask(() => ['LRANGE', this.#key, `${at}`, `${at + this.#count - 1}`]);
       isLast = page.items.length < this.#count;
       yield { type: 'list', elements: valuesOf(page) };

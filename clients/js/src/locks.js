@@ -104,7 +104,7 @@ class Lock {
     const timer = leftMs() < DURATION_MS_MAX ? setTimeout(close, Math.max(0, leftMs())) : undefined;
     signal?.addEventListener('abort', close);
     try {
-      for (let isDue = true; leftMs() > 0 && !signal?.aborted; ) {
+      for (let isDue = true; leftMs() > 0 && !signal?.aborted;) {
         try {
           const timeoutMs = Math.max(1, Math.min(this.#pool.timeoutOf(this.#call), leftMs()));
           const feed = new WatchFeed({ key: this.#name, values: false }, db);

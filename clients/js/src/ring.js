@@ -125,7 +125,7 @@ class Ring {
     if (point === HOME && this.prefixes.length > 0) return 0;
     const points = this.#points;
     let low = 0;
-    for (let high = points.length; low < high; ) {
+    for (let high = points.length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((points[middle]?.place ?? point) < point) low = middle + 1;
       else high = middle;

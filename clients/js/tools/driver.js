@@ -168,7 +168,7 @@ const CALLS = {
   unmirror: async (client) => keptBy(client).mirror.close(),
   range: async (client, { range }, options) => {
     const pages = [];
-    for (let rest = /** @type {Api.Range | null} */ (range); rest !== null; ) {
+    for (let rest = /** @type {Api.Range | null} */ (range); rest !== null;) {
       const { items, count, cursor, next } = await client.range(rest, options);
       pages.push({ items: items.map(itemOf), count, cursor });
       rest = next;

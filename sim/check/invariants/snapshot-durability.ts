@@ -56,7 +56,7 @@ function faultOf(
     index: index as RecoveredGroup['snapshotIndex'],
     isFresh: true,
   });
-  for (let crc = 0; ; ) {
+  for (let crc = 0; ;) {
     const outcome = perform(files, nextRead(scan, READ_BYTES_MAX));
     const step = takeRead(scan, { ...outcome, ticket: ZERO_TICKET });
     if (step.kind === 'failed') return step.failure.detail;

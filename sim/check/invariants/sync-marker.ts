@@ -56,7 +56,7 @@ function lastCount(
 ): number {
   const store = Uint8Array.from(storeId.match(/../g)!, (pair) => Number.parseInt(pair, 16));
   let count = 0;
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     const header = readFlushHeader(bytes, at, store, sequence);
     if (header === null) {
       at += BLOCK_BYTES;

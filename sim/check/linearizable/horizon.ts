@@ -38,7 +38,7 @@ export class Horizons {
     });
     // Go backwards, so that earlier operations find most horizons raised already.
     for (let index = frontCount - 1; index >= 0; index--) this.#track(index, index);
-    for (let moved = true; moved; ) {
+    for (let moved = true; moved;) {
       moved = false;
       for (let index = frontCount; index < size; index++) {
         const horizon = this.#usefulUntil(index);

@@ -102,7 +102,7 @@ export class Supply<Call> {
   isViable(row: Int32Array, covered: number): boolean {
     const { frontCount } = this.#plan.table;
     let consumer = this.#nextConsumer[row[FRONT]!]!;
-    for (let asked = 0; consumer < frontCount && asked < CONSUMERS_CHECKED; ) {
+    for (let asked = 0; consumer < frontCount && asked < CONSUMERS_CHECKED;) {
       if (!this.#isSettled(row, consumer)) {
         if (!this.#isServed(row, consumer)) return false;
         asked++;

@@ -28,10 +28,7 @@ interface EmptyStoreReport {
 }
 
 export type SentMessage =
-  | Exclude<Message, Append>
-  | AppendHead
-  | DiscardApproval
-  | EmptyStoreReport;
+  Exclude<Message, Append> | AppendHead | DiscardApproval | EmptyStoreReport;
 
 /** Yields the Raft messages, discard approvals and empty-store reports in `frame`. */
 export function* messagesIn(

@@ -61,7 +61,7 @@ function victimsIn(value: string): { victims: Victim[]; isLast: boolean } | null
   const view = new DataView(bytesOf(value).buffer);
   if (value.length < 8 || view.getUint32(4, true) > 1) return null;
   const victims: Victim[] = [];
-  for (let at = 8; at < value.length; ) {
+  for (let at = 8; at < value.length;) {
     if (at + 12 > value.length) return null;
     const end = at + 12 + (view.getUint32(at, true) % 2 ** 24);
     const database = view.getUint8(at + 3);

@@ -25,7 +25,7 @@ export function matchesGlob(
   let place = 0;
   let afterStar = NO_MATCH;
   let starEnd = from;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     if (place < pattern.length && pattern[place] === STAR) {
       afterStar = ++place;
       starEnd = at;

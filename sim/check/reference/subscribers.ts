@@ -25,7 +25,7 @@ const numberOf = (text: string): number =>
 
 export function countedIn(key: string): Counted[] {
   const rows: Counted[] = [];
-  for (let rest = key.slice(1); rest !== ''; ) {
+  for (let rest = key.slice(1); rest !== '';) {
     const end = 7 + numberOf(rest.slice(5, 7));
     rows.push({
       kind: rest.charCodeAt(0),

@@ -200,7 +200,7 @@ describe('at a node without the replica', () => {
     client.ask('HELLO 3');
     const seen = Array.from({ length: 60 }, (): string[] => []);
     client.send(seen.map((_, n) => `CHANGES WATCH ${n} KEY {a}${n} AFTER ${cursor}`));
-    for (const current = new Set(); current.size < seen.length; ) {
+    for (const current = new Set(); current.size < seen.length;) {
       const [, id, kind, ...rest] = wordsOf(client.read(1)[0]!);
       expect(kind).not.toBe('end');
       if (kind === 'progress') current.add(id);

@@ -38,7 +38,7 @@ class Watch {
   /** The next pushes as text, without progress unless that is wanted. */
   next(count = 1, wantsProgress = false): string[] {
     const texts: string[] = [];
-    for (let skipped = 0; texts.length < count; ) {
+    for (let skipped = 0; texts.length < count;) {
       const news = this.#news.shift();
       if (news === undefined) this.#read();
       else {

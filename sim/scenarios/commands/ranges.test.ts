@@ -47,7 +47,7 @@ describe.each(['leader', 'follower'] as const)('with three groups of keys, at th
     expect(fieldIn(client.ask('INDEX LIST')[0]!, 'keys')).toBe(NAMES.length);
     for (const isReverse of [false, true]) {
       const seen: string[] = [];
-      for (let bound = '', hasMore = true; hasMore; ) {
+      for (let bound = '', hasMore = true; hasMore;) {
         const [page] = client.ask(`RANGE k/ LIMIT 7 WITHCOUNT${isReverse ? ' REV' : ''}${bound}`);
         expect(fieldIn(page!, 'count')).toBe(NAMES.length - seen.length);
         expect(page).toMatch(/revisions\r\n\*6\r\n:1\r\n:\d+\r\n:2\r\n/);

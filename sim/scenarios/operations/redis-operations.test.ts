@@ -153,7 +153,7 @@ test('a password that is given to SETTINGS SET by mistake is shown nowhere', () 
   const logged = slowLog(client).map(({ words }) => words);
   expect(logged.join()).not.toContain('secret');
   expect(logged).toContain('SETTINGS SET (redacted) (redacted)');
-  for (let line = ''; !line.includes('"GET"'); ) {
+  for (let line = ''; !line.includes('"GET"');) {
     line = monitor.texts(1)[0]!;
     expect(line).not.toContain('secret');
   }

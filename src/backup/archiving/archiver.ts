@@ -159,7 +159,7 @@ export class Archiver {
   /** Reports a failure when it begins, changes or ends. */
   async #repeat(what: string, step: () => Promise<void>): Promise<void> {
     const { signal } = this.#stopping;
-    for (let said = '', pauseMs = 0; !signal.aborted; ) {
+    for (let said = '', pauseMs = 0; !signal.aborted;) {
       try {
         await step();
         if (said !== '' && !signal.aborted) this.#progress.say(`${what} works again`);

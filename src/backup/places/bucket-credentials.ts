@@ -75,7 +75,7 @@ const ROLE_HINT =
 async function readProfiles() {
   const all = new Map(Object.entries(await parseKnownFiles({ ignoreCache: true })));
   const chain = [];
-  for (let name = getProfileName({}); all.has(name); ) {
+  for (let name = getProfileName({}); all.has(name);) {
     const { source_profile: next = '', credential_source: source } = all.get(name)!;
     chain.push({ name, asks: METADATA_SOURCES.get(source) ?? null });
     all.delete(name);

@@ -51,7 +51,7 @@ class Listing {
 /** Null: the store has not said that the listing has ended, and has given no token that leads on. */
 async function byTokens(client: S3Client, query: Query): Promise<Listing | null> {
   const listing = new Listing();
-  for (let ContinuationToken: string | undefined; ; ) {
+  for (let ContinuationToken: string | undefined; ;) {
     const page = await client.send(new ListObjectsV2Command({ ...query, ContinuationToken }));
     listing.add(page);
     ContinuationToken = page.NextContinuationToken;
@@ -62,7 +62,7 @@ async function byTokens(client: S3Client, query: Query): Promise<Listing | null>
 /** If a store does not say whether a page is the last, the listing ends at a page without a new name. */
 async function byMarkers(client: S3Client, query: Query): Promise<Listing> {
   const listing = new Listing();
-  for (let Marker: string | undefined; ; ) {
+  for (let Marker: string | undefined; ;) {
     const page = await client.send(new ListObjectsCommand({ ...query, Marker }));
     const last = listing.add(page);
     Marker = page.NextMarker || last;

@@ -45,13 +45,7 @@ const BYTES_AT_ONCE = 4 * 1024 * 1024;
 const KEY_WEIGHT = 16 * 1024;
 
 export type Verdict =
-  | 'restored'
-  | 'overwritten'
-  | 'equal'
-  | 'conflict'
-  | 'expired'
-  | 'leased'
-  | 'tooLong';
+  'restored' | 'overwritten' | 'equal' | 'conflict' | 'expired' | 'leased' | 'tooLong';
 export type MatchReport = Record<Verdict, number>;
 
 export interface MatchJob extends Job {

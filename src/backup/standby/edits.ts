@@ -100,7 +100,7 @@ function* listEdits(key: Uint8Array, { cells }: Collection, before: Image, after
     const end = at + splice.added;
     do {
       const page: Uint8Array[] = [];
-      for (let bytes = 0; bytes < SPLICE_BYTES && page.length < SPLICE_ELEMENTS; ) {
+      for (let bytes = 0; bytes < SPLICE_BYTES && page.length < SPLICE_ELEMENTS;) {
         if (at + page.length === end) break;
         cells.seek(at + page.length);
         page.push(viewOf(cells.value));

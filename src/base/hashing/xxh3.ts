@@ -95,7 +95,7 @@ function lanesOf(view: DataView): DataView {
   const lanes = new DataView(new ArrayBuffer(STRIPE_BYTES));
   for (const [n, value] of FIRST_LANES.entries()) lanes.setBigUint64(8 * n, value, true);
   const last = view.byteLength - STRIPE_BYTES;
-  for (let stripe = 0; stripe * STRIPE_BYTES < last; ) {
+  for (let stripe = 0; stripe * STRIPE_BYTES < last;) {
     addStripe(lanes, view, stripe * STRIPE_BYTES, 8 * (stripe % BLOCK_STRIPES));
     if (++stripe % BLOCK_STRIPES === 0) scramble(lanes);
   }

@@ -253,7 +253,7 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
   const { command, transaction } = state.scratch;
   const end = ENTRY_HEADER_BYTES + header.bodyBytes;
   if (run.isInCommand && !resumeCommand(state, run, out.writes)) return false;
-  for (const first = run.ordinal; run.ordinal < header.count; ) {
+  for (const first = run.ordinal; run.ordinal < header.count;) {
     if (hooks.derived?.isBehind === true && !hooks.derived.catchUp()) return false;
     const { ordinal, at } = run;
     if ((ordinal - first) % LOOK_AHEAD_KEYS === 0) lookAhead(state, entry, at, end);
@@ -403,7 +403,7 @@ function removeExpiredKeys(state: StoreState, removedBefore: number): number {
   const selected = state.table;
   const { derived, dependents } = state.hooks;
   const most = state.config.expiredPerEntryMax;
-  for (let removed = removedBefore; ; ) {
+  for (let removed = removedBefore; ;) {
     if (derived?.isBehind === true) {
       if (!derived.catchUp()) return removed;
       if (derived.isStepFull) break;

@@ -193,7 +193,7 @@ export class History {
   chunkAt(position: number): Chunk {
     const chunks = this.#chunks;
     let low = 0;
-    for (let high = chunks.length - 1; low < high; ) {
+    for (let high = chunks.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1;
       if (chunks[middle]!.base <= position) low = middle;
       else high = middle - 1;

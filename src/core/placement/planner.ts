@@ -248,7 +248,7 @@ export const nextMove = (layout: Layout): Move | null => new Planner(layout).nex
 /** The moves until nothing is left to do, if no node changes meanwhile. */
 export function allMoves(layout: Layout): Move[] {
   const moves: Move[] = [];
-  for (let { homes } = layout; moves.length < MOVES_MAX; ) {
+  for (let { homes } = layout; moves.length < MOVES_MAX;) {
     const move = nextMove({ ...layout, homes });
     if (move === null) break;
     moves.push(move);
@@ -261,7 +261,7 @@ export function allMoves(layout: Layout): Move[] {
 export function firstHomes(hosts: readonly Host[], replicas: number, groupCount: number): Homes {
   let homes: Homes = Array.from({ length: groupCount }, () => []);
   const rest = { hosts, replicas, bytes: homes.map(() => 0), busy: [] };
-  for (let group = 0 as GroupId; group < groupCount; ) {
+  for (let group = 0 as GroupId; group < groupCount;) {
     const move = new Planner({ ...rest, homes }).addition(group);
     if (move === null) group++;
     else homes = withMove(homes, move);

@@ -156,7 +156,7 @@ export class RdbInput {
   }
 
   *#skip(count: number): Job<Uint8Array> {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       yield* this.#need(1);
       const step = Math.min(left, this.#bytes.length - this.#at);
       this.#at += step;

@@ -42,11 +42,11 @@ export function* expand(packed: Uint8Array, length: number, meter: Meter): Job<U
 
 function expandPiece(packed: Uint8Array, bytes: Uint8Array, place: { from: number; to: number }) {
   let { from, to } = place;
-  for (const pause = to + PIECE_BYTES; from < packed.length && to < pause; ) {
+  for (const pause = to + PIECE_BYTES; from < packed.length && to < pause;) {
     const first = packed[from++]!;
     if (first < LITERALS_MAX) {
       expect(from + first < packed.length && to + first < bytes.length, FALSE_LENGTH);
-      for (const end = to + first + 1; to < end; ) bytes[to++] = packed[from++]!;
+      for (const end = to + first + 1; to < end;) bytes[to++] = packed[from++]!;
       continue;
     }
     const isLong = first >>> 5 === LONG;
@@ -82,7 +82,7 @@ function compressPiece(piece: Uint8Array, packed: Uint8Array): number {
   SEEN.fill(0, 0, 1 << (32 - shift));
   let used = 0;
   let done = 0;
-  for (let at = 0; at + COPY_MIN <= length; ) {
+  for (let at = 0; at + COPY_MIN <= length;) {
     const triple = (piece[at]! << 16) | (piece[at + 1]! << 8) | piece[at + 2]!;
     const slot = Math.imul(triple, 0x9e37_79b1) >>> shift;
     const source = SEEN[slot]!;

@@ -36,14 +36,7 @@ export type WriterKind = 'own' | 'incoming';
 
 /** The next step for a temporary file. Each stage waits for the previous one. */
 export type Stage =
-  | 'clear'
-  | 'create'
-  | 'write'
-  | 'seal'
-  | 'sync'
-  | 'verify'
-  | 'rename'
-  | 'sync-directory';
+  'clear' | 'create' | 'write' | 'seal' | 'sync' | 'verify' | 'rename' | 'sync-directory';
 
 /** A snapshot file that is being written. */
 export interface TempFile {

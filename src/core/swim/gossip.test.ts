@@ -126,7 +126,7 @@ describe('full table sync', () => {
     const lone = newLone(configOf(1, 4));
     const asks = (): number => lone.sent.filter((message) => message.kind === 'sync').length;
     const nextPeriod = (): void => {
-      for (const { period } = lone.state; lone.state.period === period; ) {
+      for (const { period } = lone.state; lone.state.period === period;) {
         lone.now = swim.deadline(lone.state);
         feed(lone, { kind: 'tick' });
       }

@@ -28,7 +28,7 @@ function settled(size: number, over: Partial<SwimConfig> = {}): Lone {
 
 /** Ticks at the machine's deadlines until the period ends. Replies where `isAnswered` says so. */
 function playPeriod(lone: Lone, isAnswered: (target: number) => boolean): void {
-  for (const { period } = lone.state; lone.state.period === period; ) {
+  for (const { period } = lone.state; lone.state.period === period;) {
     lone.now = Math.max(lone.now, swim.deadline(lone.state));
     feed(lone, { kind: 'tick' });
     for (const message of lone.sent) {

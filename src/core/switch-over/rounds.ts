@@ -65,15 +65,7 @@ export function* read({ config }: SwitchState, side: Side): Procedure<Statuses> 
 }
 
 type Verb =
-  | 'BEGIN'
-  | 'TAKEOVER'
-  | 'MOVEIN'
-  | 'END'
-  | 'PROMOTE'
-  | 'SEAL'
-  | 'CLAIM'
-  | 'UNSEAL'
-  | 'REJOIN';
+  'BEGIN' | 'TAKEOVER' | 'MOVEIN' | 'END' | 'PROMOTE' | 'SEAL' | 'CLAIM' | 'UNSEAL' | 'REJOIN';
 
 /** Sends `FOLLOW VERB GROUP …` to these groups at once. Returns whether all have accepted it. */
 export function* change(

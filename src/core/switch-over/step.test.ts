@@ -49,7 +49,7 @@ function run(order: Order, script: Script = () => undefined) {
   const groups = { source: 1, target: 2 };
   const state = switchOver.init({ order, groups, nonce: 'n', timeoutMs: 2000 });
   const [seen, notices]: [Seen, string[]] = [{ now: 0, done: [] }, []];
-  for (let events: SwitchEvent[] = [{ kind: 'tick' }]; ; ) {
+  for (let events: SwitchEvent[] = [{ kind: 'tick' }]; ;) {
     const out = newSwitchOut();
     for (const event of events) switchOver.step(state, event, millis(seen.now), out);
     switchOver.check(state);

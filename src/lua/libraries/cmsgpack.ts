@@ -85,7 +85,7 @@ function packTable(lua: Lua, out: Output, depth: number): void {
     }
     return;
   }
-  for (lua.pushNil(); lua.next(); ) {
+  for (lua.pushNil(); lua.next();) {
     lua.pushCopy(-2);
     packValue(lua, out, depth);
     packValue(lua, out, depth);

@@ -37,7 +37,7 @@ function format(lua: Lua, out: Output): number {
   const end = at + lua.length(1);
   lua.c.burn((end - at) * FUEL.BYTE);
   out.clear();
-  for (let index = 1; at < end; ) {
+  for (let index = 1; at < end;) {
     if (bytes[at] !== PERCENT || bytes[++at] === PERCENT) {
       out.byte(bytes[at++]!);
       continue;
@@ -103,7 +103,7 @@ function appendString(lua: Lua, out: Output, directive: Directive, index: number
   let length = lua.length(index);
   if (precision >= 0 || length < 100) {
     const most = precision < 0 ? length : precision;
-    for (length = 0; length < most && lua.bytes[at + length] !== 0; ) length++;
+    for (length = 0; length < most && lua.bytes[at + length] !== 0;) length++;
   }
   const padding = ' '.repeat(Math.max(0, width - length));
   if (!flags.includes('-')) out.text(padding);

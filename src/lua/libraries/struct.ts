@@ -81,7 +81,7 @@ function pack(lua: Lua, out: Output): number {
   // A missing value is reported as nil.
   lua.pushNil();
   out.clear();
-  for (let index = 2; fields.next(); ) {
+  for (let index = 2; fields.next();) {
     const { letter, size } = fields;
     for (let left = fields.padding(out.used); left > 0; left--) out.byte(0);
     if (letter === 'x') out.byte(0);
@@ -144,7 +144,7 @@ function popLength(lua: Lua, before: number): number {
 
 function size(lua: Lua): number {
   let offset = 0;
-  for (const fields = new Fields(lua); fields.next(true); ) {
+  for (const fields = new Fields(lua); fields.next(true);) {
     if (fields.letter === 's') lua.failArgument(1, "option 's' has no fixed size");
     if (fields.letter === 'c' && fields.size === 0) {
       lua.failArgument(1, "option 'c0' has no fixed size");

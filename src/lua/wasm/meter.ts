@@ -77,7 +77,7 @@ interface Signature {
 
 export function meter(module: Uint8Array): Uint8Array {
   const sections = new Map<number, Uint8Array>();
-  for (const reader = new Reader(module.subarray(HEADER.length)); !reader.isDone; ) {
+  for (const reader = new Reader(module.subarray(HEADER.length)); !reader.isDone;) {
     sections.set(reader.byte(), reader.sized());
   }
   const types = readList(sections.get(SECTION.TYPE)!, readSignature);
@@ -178,7 +178,7 @@ function canonical(local: number): Code {
 /** The instructions that get code beside them, and whether any instruction is a call. */
 function findPlaces(code: Uint8Array): { ends: number[]; ops: number[]; calls: boolean } {
   const found = { ends: [] as number[], ops: [] as number[], calls: false };
-  for (const reader = new Reader(code); reader.at < code.length; ) {
+  for (const reader = new Reader(code); reader.at < code.length;) {
     const op = reader.instruction();
     if (IS_OF_INTEREST[op] === 0) continue;
     if (op === OP.CALL || op === OP.CALL_INDIRECT) found.calls = true;

@@ -27,10 +27,7 @@ export type Phase =
 import { ChartActor } from './actor.ts';
 
 export type LifecycleState =
-  | Exclude<Phase, 'serving'>
-  | 'serving.open'
-  | 'serving.transferring'
-  | 'serving.closing';
+  Exclude<Phase, 'serving'> | 'serving.open' | 'serving.transferring' | 'serving.closing';
 
 export type LifecycleEvent =
   | 'identified'

@@ -15,12 +15,7 @@ import { setup } from 'xstate';
 import { ChartActor } from './actor.ts';
 
 export type HelperState =
-  | 'starting'
-  | 'running'
-  | 'backing-off'
-  | 'restarting'
-  | 'down'
-  | 'stopped';
+  'starting' | 'running' | 'backing-off' | 'restarting' | 'down' | 'stopped';
 
 export type HelperEvent = 'opened' | 'failed' | 'due' | 'give-up' | 'stop';
 

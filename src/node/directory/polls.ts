@@ -92,7 +92,7 @@ function release(node: DirectoryView): void {
   const { connections } = node;
   const { answered } = node.directory;
   const askingAgain: (() => void)[] = [];
-  for (let bytes = 0; bytes < LIST_BYTES_MAX && answered.length > 0; ) {
+  for (let bytes = 0; bytes < LIST_BYTES_MAX && answered.length > 0;) {
     const { held, answers } = answered.shift()!;
     const connection = connections.find(held.connection);
     if (connection === null || !connection.slots.isOpen(held.slot)) continue;

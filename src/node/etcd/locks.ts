@@ -148,7 +148,7 @@ const observe: Recipe = function* (run, message) {
   if (request === null) return ETCD_ERROR.MALFORMED;
   const { name } = request;
   let told: Message<'KeyValue'> | undefined;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const found = yield* run.txn({
       success: byCreation(name, { sortOrder: SORT_ORDER.ASCEND, revision: at }),
     });

@@ -121,7 +121,7 @@ export class Reads {
       left -= this.#slice(node, ready[count]!, FIRST_SLICE_WORK, null);
     }
     ready.splice(0, count);
-    for (let left = limit; left > 0 && long.length > 0; ) {
+    for (let left = limit; left > 0 && long.length > 0;) {
       left -= this.#slice(
         node,
         long.shift()!,

@@ -104,7 +104,7 @@ export function takeAnswer(node: FeedsView, route: Route): number {
   const whole = feed.pieces.length === 1 ? feed.pieces[0]! : concatBytes(feed.pieces);
   feed.pieces = [];
   if ((flags & ANSWER_FLAG.START_OVER) !== 0) feed.index = 0;
-  for (const reader = new FieldReader(whole); reader.hasMore; ) {
+  for (const reader = new FieldReader(whole); reader.hasMore;) {
     const report = readReport(reader);
     if (reader.isValid) deliver(node, route, report);
   }

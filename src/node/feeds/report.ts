@@ -171,7 +171,7 @@ export interface LabelledResult extends Label {
 }
 
 export function* readResults(bytes: Uint8Array): Generator<LabelledResult> {
-  for (const reader = new FieldReader(bytes); reader.hasMore; ) {
+  for (const reader = new FieldReader(bytes); reader.hasMore;) {
     const result = {
       node: reader.number(),
       nonce: reader.number(),

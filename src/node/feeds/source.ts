@@ -32,7 +32,7 @@ function noteWanted({ feeds, now, config }: FeedsView, { routing }: Route, kinds
 }
 
 export function receiveWant(node: FeedsView, body: Uint8Array): void {
-  for (const reader = new FieldReader(body); reader.hasMore; ) {
+  for (const reader = new FieldReader(body); reader.hasMore;) {
     const [route, kinds] = [node.routes[reader.number()], reader.number()];
     if (route !== undefined) noteWanted(node, route, kinds);
   }

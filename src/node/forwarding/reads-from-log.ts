@@ -38,7 +38,7 @@ export function readsBefore(
     for (const batch of stream.outstanding) {
       if (batch.sequence > last.sequence) break;
       const { rows, batch: sent } = batch.requests;
-      for (const end = batch === last ? origin.row : rows.count; batch.passedRows < end; ) {
+      for (const end = batch === last ? origin.row : rows.count; batch.passedRows < end;) {
         const row = batch.passedRows++;
         const size = sizeAt(sent.bytes, batch.passedBytes);
         const isOpenRead = batch.isTracked && isRead(operationAt(sent.bytes, batch.passedBytes));

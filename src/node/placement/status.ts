@@ -59,13 +59,7 @@ export interface MoveStatus extends Move {
  * need an operator.
  */
 export type HealingState =
-  | 'idle'
-  | 'waiting'
-  | 'healing'
-  | 'paused'
-  | 'several-dead'
-  | 'no-room'
-  | 'no-quorum';
+  'idle' | 'waiting' | 'healing' | 'paused' | 'several-dead' | 'no-room' | 'no-quorum';
 
 export interface PlacementStatus extends Policy {
   /** The groups, ordered by id. Group 0 has only the catalog. */

@@ -60,7 +60,7 @@ function countWriters({ count, requester }: Rows, most: number): number {
 /** Whether the writes that this turn has added obey rule 2. */
 function mayAllWait({ connections }: ProposalsView, { batch: { writes } }: Group): boolean {
   const { count, requester: requesters } = writes.rows;
-  for (let row = writes.keptRows; row < count; ) {
+  for (let row = writes.keptRows; row < count;) {
     const first = row;
     const requester = requesters[row++]!;
     if (requester.isForMany) continue;

@@ -71,7 +71,7 @@ export class PeerCounts {
     this.#head =
       this.#head === null ? newStream() : { ...this.#head, sequence: this.#head.sequence + 1 };
     const counts: Count[] = [];
-    for (let bytes = 0; bytes < MESSAGE_BYTES_MAX; ) {
+    for (let bytes = 0; bytes < MESSAGE_BYTES_MAX;) {
       const topic = this.#nextTopic();
       if (topic === null) break;
       const { kind, name } = topic;

@@ -180,7 +180,7 @@ export class PostponedReads {
   /** Drops ended reads near the front of the queue. Those further back go when they come to the front. */
   #dropEnded(): void {
     const { queue } = this;
-    for (let at = 0; at < Math.min(queue.length, REPEATED_READS_MAX); ) {
+    for (let at = 0; at < Math.min(queue.length, REPEATED_READS_MAX);) {
       if (isOpen(queue[at]!)) at++;
       else this.#bytes -= queue.splice(at, 1)[0]!.payload.length;
     }

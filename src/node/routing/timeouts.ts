@@ -74,7 +74,7 @@ function expireGroup(node: RoutingView, group: Group, before: number): void {
 
 function expireProposals(node: RoutingView, group: Group, before: number): void {
   const { waiting } = group.proposals;
-  for (let at = 0; at < waiting.length && waiting[at]!.since < before; ) {
+  for (let at = 0; at < waiting.length && waiting[at]!.since < before;) {
     const { index, term, since, writes, reads } = waiting[at]!;
     const hasSteppedDown = !isLeading(group) || group.raft.currentTerm > term;
     if (hasSteppedDown && mayStayInDoubt(node, since)) {

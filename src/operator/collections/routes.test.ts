@@ -23,7 +23,7 @@ async function ask(path: string, change: unknown = null, login = '') {
 
 async function walk(query: string): Promise<Element[]> {
   const all: Element[] = [];
-  for (let from: string | null = ''; from !== null; ) {
+  for (let from: string | null = ''; from !== null;) {
     const { body } = await ask(`elements?${query}${from && `&from=${from}`}`);
     expect(body.elements.length).toBeLessThanOrEqual(128);
     all.push(...body.elements);

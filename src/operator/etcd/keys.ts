@@ -83,7 +83,7 @@ export async function etcdHistory({ search, query }: Exchange, open: Open): Prom
   }
   const versions: EtcdVersion[] = [];
   let older: number | null = Number(from);
-  for (let bytes = 0; older !== null && versions.length < PAGE_VERSIONS && bytes < PAGE_BYTES; ) {
+  for (let bytes = 0; older !== null && versions.length < PAGE_VERSIONS && bytes < PAGE_BYTES;) {
     const reply = await range(open, { key: base64(key), revision: older });
     if (reply.message === ETCD_ERROR.COMPACTED.text) {
       return json(200, { versions, older: null, isCompacted: true } satisfies EtcdHistory);

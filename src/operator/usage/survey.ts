@@ -28,7 +28,7 @@ export async function* surveys(
   pageAt: (cursor: string) => Promise<UsagePage | null>,
 ): AsyncGenerator<Survey> {
   let usage: Usage = { prefixes: [], largest: [] };
-  for (let cursor: string | null = '0'; cursor !== null; ) {
+  for (let cursor: string | null = '0'; cursor !== null;) {
     const page: UsagePage | null = await pageAt(cursor);
     if (page === null) return;
     const { covered, otherBytes, indexes = { bytes: 0, largest: [] } } = page;

@@ -118,7 +118,7 @@ export class Tally {
     const end = keyAt + Math.min(record.keyBytes, NAME_BYTES_MAX);
     let counter = this.#root;
     let isHeld = false;
-    for (let at = keyAt + counter.prefix.length, depth = 0, hash = 0; at < end; ) {
+    for (let at = keyAt + counter.prefix.length, depth = 0, hash = 0; at < end;) {
       const byte = source[at++]!;
       // 30 bits, which V8 does not box.
       hash = (Math.imul(hash ^ byte, 0x0100_0193) + 1) & 0x3fff_ffff;

@@ -40,7 +40,7 @@ export async function walk(
   for (let db = only ?? 0; db <= (only ?? DATABASES - 1); db++) {
     const tally = new Tally(db, prefix);
     for (const storeNow of stores) {
-      for (let next = from; next < to; ) {
+      for (let next = from; next < to;) {
         const store = storeNow();
         if (store === null) return null;
         const table = store.tables.find(({ database }) => database === db);

@@ -23,7 +23,7 @@ export class ValueReads implements ValuesPort {
   readNow(file: string, offset: number, into: Uint8Array): boolean {
     try {
       const fd = this.#handles.get(file) ?? this.#open(file);
-      for (let found = 0; found < into.length; ) {
+      for (let found = 0; found < into.length;) {
         const count = fs.readSync(fd, into, found, into.length - found, offset + found);
         if (count === 0) return false;
         found += count;

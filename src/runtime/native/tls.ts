@@ -58,7 +58,7 @@ const VERIFY_ERRORS: Readonly<Record<number, string>> = {
 /** Reads a SECURED record: u16 verify error, then each certificate as u32 length and DER. */
 export function handshakeOf(record: Uint8Array): Handshake {
   const chain: X509Certificate[] = [];
-  for (let at = 2; at < record.length; ) {
+  for (let at = 2; at < record.length;) {
     const end = at + 4 + getU32BE(record, at);
     chain.push(certificateOf(record.subarray(at + 4, end)));
     at = end;

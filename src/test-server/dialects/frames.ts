@@ -174,7 +174,7 @@ function transactionSummary(payload: Uint8Array, database: number): Summary {
   const texts: string[] = [];
   let writes = false;
   let lock: Summary['lock'] = null;
-  for (let at = TX_HEAD_BYTES; at + TX_COMMAND_BYTES <= payload.length; ) {
+  for (let at = TX_HEAD_BYTES; at + TX_COMMAND_BYTES <= payload.length;) {
     const [operation = 0, condition = 0, expiry] = payload.subarray(at, at + 3);
     const strings = stringsOf(payload, at + STEP_HEAD_BYTES, 3);
     const [key = NO_BYTES, value = NO_BYTES, expected = NO_BYTES] = strings;

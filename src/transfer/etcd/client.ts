@@ -13,13 +13,7 @@ import type { EtcdUrl } from './url.ts';
 
 /** A call may be sent twice. Only a restore writes, and never to the source of an import. */
 type Unary =
-  | 'Range'
-  | 'LeaseLeases'
-  | 'LeaseTimeToLive'
-  | 'Status'
-  | 'Authenticate'
-  | 'Txn'
-  | 'LeaseGrant';
+  'Range' | 'LeaseLeases' | 'LeaseTimeToLive' | 'Status' | 'Authenticate' | 'Txn' | 'LeaseGrant';
 
 /** etcd answers so to a token from before a change of its users. */
 const OLD_TOKEN = 'revision of auth store is old';

@@ -76,7 +76,7 @@ export class EtcdComparison {
   }
 
   async *#looksAt({ from, until }: Interval): AsyncGenerator<Look> {
-    for (let start = from; ; ) {
+    for (let start = from; ;) {
       const held = await heldKeysIn(this.#fence, { from: start, until });
       const interval = { from: start, until: held.next ?? until };
       const revision = this.#isFollowing ? held.revision : PRESENT;

@@ -55,7 +55,7 @@ export async function writeChanges(writer: EtcdWriter, changes: Changes): Promis
 
 async function writeDifferences({ fence, writer }: Sides, page: Page): Promise<void> {
   const lacking = new Map(page.keys.map((fields) => [latin1(fields.key), fields]));
-  for (let from: string | null = page.from; from !== null; ) {
+  for (let from: string | null = page.from; from !== null;) {
     const { stamps, next }: HeldPage = await heldKeysIn(fence, { from, until: page.until });
     from = next;
     for (const [name, stamp] of stamps) {

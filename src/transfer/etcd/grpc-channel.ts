@@ -140,7 +140,7 @@ export class Responses {
   }
 
   #receive(chunk: Buffer): void {
-    for (let at = 0; !this.#hasEnded; ) {
+    for (let at = 0; !this.#hasEnded;) {
       const copied = chunk.copy(this.#part, this.#filled, at);
       at += copied;
       this.#filled += copied;

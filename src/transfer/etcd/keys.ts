@@ -57,7 +57,7 @@ export async function* pagesOf(
   keysOnly = false,
 ): AsyncGenerator<Page> {
   const rangeEnd = latin1Bytes(interval.until ?? '\0');
-  for (let [from, limit] = [interval.from, PAGE.keysFirst]; ; ) {
+  for (let [from, limit] = [interval.from, PAGE.keysFirst]; ;) {
     const request = { key: latin1Bytes(from || '\0'), rangeEnd, limit, revision, keysOnly };
     const response = await client.call('Range', request).catch((error: Error) => {
       if (limit === 1 || !error.message.includes(TOO_LARGE.message)) throw error;

@@ -147,7 +147,7 @@ export const heldTotal = (fence: Fence, list: CopyQuery['list']): Promise<HeldPa
 /** The TTL of each lease in seconds, by its id. */
 export async function heldLeases(fence: Fence): Promise<Map<bigint, number>> {
   const leases = new Map<bigint, number>();
-  for (let from: string | null = ''; from !== null; ) {
+  for (let from: string | null = ''; from !== null;) {
     const { stamps, next }: HeldPage = await heldPage(fence, 'LEASES', from);
     for (const [id, ttl] of stamps)
       leases.set(Buffer.from(id, 'latin1').readBigInt64BE(), Number(ttl));

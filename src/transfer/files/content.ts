@@ -59,7 +59,7 @@ export class Content {
   }
 
   async *#stored(place: Place, from: number): AsyncGenerator<Buffer> {
-    for (place.position = from; ; ) {
+    for (place.position = from; ;) {
       const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
       const { bytesRead } = await this.#handle.read(buffer, 0, CHUNK_BYTES, place.position);
       if (bytesRead === 0) return;

@@ -43,7 +43,7 @@ export class TextFile {
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     let line = 1;
     let isAfterCr = false;
-    for (let at = 0, isEnd = false; !isEnd; ) {
+    for (let at = 0, isEnd = false; !isEnd;) {
       const length = Math.min(CHUNK_BYTES, this.size - at);
       const { bytesRead } = await this.#handle.read(buffer, 0, length, at);
       const bytes = buffer.subarray(0, bytesRead);

@@ -212,7 +212,7 @@ export class Comparison {
   /** Compares the source's keys with the cluster. The next batch is read from the source meanwhile. */
   async #compare(space: Space, batches: AsyncGenerator<Digests>, total: number): Promise<void> {
     const before = this.keys;
-    for (let batch = await batches.next(); !batch.done; ) {
+    for (let batch = await batches.next(); !batch.done;) {
       const wanted = batch.value;
       const [next, got] = await Promise.all([batches.next(), space.inCluster(wanted.keys())]);
       for (const [key, digest] of wanted) {
@@ -234,7 +234,7 @@ export class Comparison {
 
   async #findSurplus(space: Space, source: OriginKeys, total: number): Promise<void> {
     const pages = keysOf(this.#sides.connection, 'all');
-    for (let page = await pages.next(), seen = 0; !page.done; ) {
+    for (let page = await pages.next(), seen = 0; !page.done;) {
       const keys = page.value;
       const [next, missing] = await Promise.all([pages.next(), source.reader.missing(keys)]);
       for (const key of missing) this.#suspects.add(latin1(key));
@@ -357,7 +357,7 @@ async function* pagesOf(
   { page }: PagedComparison,
   cluster: ClusterConnection,
 ): AsyncGenerator<Digests> {
-  for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+  for (let from: Uint8Array | null = new Uint8Array(0); from !== null;) {
     const { stamps, next }: StampsPage = await converse(page(serverOf(cluster), from));
     from = next;
     yield digestsIn(stamps);

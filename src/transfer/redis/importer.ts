@@ -242,7 +242,7 @@ class RedisAttempt implements Attempt {
   }
 
   async #stream(first: Master, start: Mark): Promise<void> {
-    for (let [master, mark] = [first, start]; ; ) {
+    for (let [master, mark] = [first, start]; ;) {
       const link = this.#links.get(master.source)!;
       const from = { ...mark, history: link.history };
       const stream = new CommandStream(this.#sink, from, this.#filterFor(master), this.#onSkipped);

@@ -153,7 +153,7 @@ export class ReplicaLink {
     const total = mark === null ? Number(/^\$(\d+)$/.exec(head)?.[1]) : 0;
     if (Number.isNaN(total)) throw new LinkLost(this.#address, `it sent no snapshot (${head})`);
     let tail = NONE;
-    for (let bytes = 0; mark === null ? bytes < total : !tail.equals(mark); ) {
+    for (let bytes = 0; mark === null ? bytes < total : !tail.equals(mark);) {
       let piece = await this.#next();
       if (mark !== null) {
         tail = Buffer.concat([tail, piece.subarray(-mark.length)]).subarray(-mark.length);
@@ -185,7 +185,7 @@ export class ReplicaLink {
 
   /** Redis sends empty lines while it prepares a snapshot. */
   async #line(): Promise<string> {
-    for (let text = ''; text.length < LINE_BYTES_MAX; ) {
+    for (let text = ''; text.length < LINE_BYTES_MAX;) {
       const piece = await this.#next();
       const end = piece.indexOf('\n') + 1 || piece.length;
       this.#unread = piece.subarray(end);
@@ -226,7 +226,7 @@ class Spool {
   }
 
   async *pieces(): AsyncGenerator<Buffer> {
-    for (let at = 0; at < this.#bytes || this.#isWanted; ) {
+    for (let at = 0; at < this.#bytes || this.#isWanted;) {
       if (at === this.#bytes) {
         this.#isWanted = false;
         await this.#writing;

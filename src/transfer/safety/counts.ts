@@ -38,7 +38,7 @@ export async function countsOf(cluster: Fence): Promise<Counts> {
 /** Counts etcd's keys that have no lease. */
 export async function etcdCountOf(cluster: Fence): Promise<number> {
   let keys = 0;
-  for (let from: Word | null = ''; from !== null; ) {
+  for (let from: Word | null = ''; from !== null;) {
     const page: RespReply = await cluster.demand(etcdScanOf(from, STAMPS_MAX));
     keys += stampsIn(page).size;
     from = page.items[0]!.value;

@@ -46,7 +46,7 @@ export async function drive(order: Order, means: Means, wording: Wording): Promi
   const { source, target, progress, timeoutMs = 0 } = means;
   const groups = { source: source?.groups.length ?? 0, target: target?.groups.length ?? 0 };
   const state = switchOver.init({ order, groups, nonce: randomName(), timeoutMs });
-  for (let events: SwitchEvent[] = [{ kind: 'tick' }]; ; ) {
+  for (let events: SwitchEvent[] = [{ kind: 'tick' }]; ;) {
     const out = newSwitchOut();
     for (const event of events) switchOver.step(state, event, millis(performance.now()), out);
     switchOver.check(state);

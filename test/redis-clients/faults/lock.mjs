@@ -30,7 +30,7 @@ export async function depositFenced(redis) {
 }
 
 async function work(redis, name, deposit) {
-  for (let done = 0; done < DEPOSITS; ) {
+  for (let done = 0; done < DEPOSITS;) {
     // With GET, a repeated SET recognizes its own lock.
     const holder = await redis.set('lock', name, 'NX', 'PX', 30_000, 'GET');
     if (holder !== null && holder !== name) continue;

@@ -106,7 +106,7 @@ class Contest {
       const token = await client.must<number>({ op: 'lock', key: LOCK, ttlMs: TTL_MS });
       this.#granted(token, floor);
       holder.turns++;
-      for (let writes = 0; writes < WRITES && (await this.#write(client, token)); ) writes++;
+      for (let writes = 0; writes < WRITES && (await this.#write(client, token));) writes++;
       // Pauses take turns among the libraries.
       const isDue = performance.now() >= this.#pauseAt + holder.pauses * 300;
       if (isDue && !this.#isPausing && !this.#isEnding) await this.#pause(holder, token);

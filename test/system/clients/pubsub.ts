@@ -34,7 +34,7 @@ export async function pubsub(fixture: Fixture): Promise<string> {
       await client.expect(publish('other', ''), 'FORBIDDEN not-applied');
       await client.must(subscribe([], ['app:*']));
       // An election may end the connection.
-      for (let item: unknown = 'gap'; item === 'gap'; ) {
+      for (let item: unknown = 'gap'; item === 'gap';) {
         assert.equal(typeof (await client.must(publish(`app:${at}`, 'é'))), 'number');
         item = await client.must(RECEIVE);
         if (item !== 'gap') assert.deepEqual(item, message(`app:${at}`, 'é', 'app:*'));

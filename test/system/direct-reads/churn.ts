@@ -85,7 +85,7 @@ class Writer {
 
   /** A deadline makes a record longer, and moves its key and value. */
   async giveDeadlines(numbers: readonly number[]): Promise<void> {
-    for (const end = performance.now() + BACKGROUND_MS; performance.now() < end; ) {
+    for (const end = performance.now() + BACKGROUND_MS; performance.now() < end;) {
       this.latest = [this.#dice.pick(numbers)];
       await this.#step('EXPIRE', keyOf(this.latest[0]!), '36000');
     }

@@ -186,7 +186,7 @@ export class RowTrial {
     const bytes = words.reduce((sum, { length }) => sum + length, 0);
     const timesMax = Math.min(pipeline.timesMax, Math.floor(PIPELINE_BYTES_MAX / bytes));
     let times = 1;
-    for (let cpuMs = firstMs; times < timesMax && cpuMs < 0.75 * workMs; ) {
+    for (let cpuMs = firstMs; times < timesMax && cpuMs < 0.75 * workMs;) {
       times = Math.min(timesMax, Math.ceil((times * workMs) / cpuMs));
       ({ cpuMs } = await this.#send(form, what, words, times));
     }

@@ -52,7 +52,7 @@ class Pages {
 
   async #writeAt(id: number, end: number): Promise<void> {
     const connection = connect(this.#cluster.address(id));
-    for (let isWell = true; isWell && this.written < end; ) {
+    for (let isWell = true; isWell && this.written < end;) {
       const sets = Array.from({ length: BATCH }, (_, n) => [
         'SET',
         `page:${this.written + n}`,

@@ -45,7 +45,7 @@ export async function idle(cluster: Cluster, seconds: number): Promise<string> {
     }
     for (const id of cluster.ids) await untilBlocked(cluster.address(id), PER_NODE);
     // An election adds an entry, so the time starts again.
-    for (let isCalm = false; !isCalm; ) {
+    for (let isCalm = false; !isCalm;) {
       await insist(cluster, 1, 'DEL', 'idle:none');
       // The confirmation of an earlier test's last pop may still be under way.
       await sleep(1000);

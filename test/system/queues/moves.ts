@@ -50,7 +50,7 @@ export async function moves(cluster: Cluster, count: number, kills: number): Pro
   let allowed = 0;
   let isOver = false;
   const produce = async (client: Roamer): Promise<void> => {
-    for (let next = 0, backlog = 0; acknowledged.length < count && !isOver; ) {
+    for (let next = 0, backlog = 0; acknowledged.length < count && !isOver;) {
       while (acknowledged.length >= allowed && !isOver) await sleep(PAUSE_MS);
       const batch = Array.from({ length: backlog < BACKLOG_MAX ? BATCH : 1 }, () => `${next++}`);
       const reply = await client.call('RPUSH', 'moves', ...batch);

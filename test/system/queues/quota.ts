@@ -22,7 +22,7 @@ export async function fill(cluster: Cluster, ...words: string[]): Promise<void> 
   const connection = connect(cluster.address(1));
   try {
     for (const bytes of ELEMENT_BYTES) {
-      for (let isFull = false; !isFull; ) {
+      for (let isFull = false; !isFull;) {
         const reply = await connection.call(...words, 'x'.repeat(bytes));
         isFull = reply.kind === '-' && !isUnavailable(reply);
         demand(!isFull || textOf(reply)!.startsWith('OOM '), `${words[0]}: ${textOf(reply)}`);

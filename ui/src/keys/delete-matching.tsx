@@ -34,7 +34,7 @@ function usePass({ db, pattern }: Matching, isCount: boolean) {
   const start = async (): Promise<void> => {
     const path = `delete-matching?db=${db}&pattern=${pattern}${isCount ? '&count=1' : ''}`;
     let now: Pass = { keys: 0, sample: [], state: 'running', error: null };
-    for (let query = {}; now.state === 'running'; ) {
+    for (let query = {}; now.state === 'running';) {
       setPass(now);
       try {
         const step = await callJson<MatchStep>(path, { method: 'POST', query });

@@ -249,10 +249,7 @@ export class ReferenceEtcd {
     const kept = Math.max(limit / 64, Math.min(quotaBytes / 64, 2 ** 20));
     const isShort = old > kept && this.#roomUnder(limit) < Math.min(limit / 16, old);
     if (isShort && !this.#isSweeping) this.#compactHalf();
-    for (
-      let points = 2 * (this.#perEntry + this.#addedVersions);
-      points > 0 && this.#isSweeping;
-    ) {
+    for (let points = 2 * (this.#perEntry + this.#addedVersions); points > 0 && this.#isSweeping;) {
       const before = this.history.bytes;
       this.#sweepOne();
       points -= 1 + Math.floor((before - this.history.bytes) / 4096);

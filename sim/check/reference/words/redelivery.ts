@@ -23,7 +23,7 @@ const numberIn = (text: string): number =>
 /** The strings and doubles of a reply. */
 function stringsIn(reply: string): string[] {
   const strings: string[] = [];
-  for (let at = 0; at < reply.length; ) {
+  for (let at = 0; at < reply.length;) {
     const line = reply.slice(at, reply.indexOf('\r\n', at));
     at += line.length + 2;
     if (line.startsWith(',')) strings.push(line.slice(1));

@@ -210,7 +210,7 @@ function commonPlaces(left: string, right: string): [number, number][] {
     rows.push(row);
   }
   const places: [number, number][] = [];
-  for (let [i, j] = [left.length, right.length]; i > 0 && j > 0; ) {
+  for (let [i, j] = [left.length, right.length]; i > 0 && j > 0;) {
     if (left[i - 1] === right[j - 1]) places.push([--i, --j]);
     else if (rows[i - 1]![j]! > rows[i]![j - 1]!) i--;
     else j--;

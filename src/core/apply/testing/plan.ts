@@ -39,7 +39,7 @@ const pick = <Item>(items: readonly Item[], n: number): Item => items[n % items.
 /** Rows become entries of one to four commands; some entries come much later than the one before. */
 export function planLog(rows: readonly PlanRow[]): PlannedEntry[] {
   const log: PlannedEntry[] = [];
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const [first, second] = rows[at]!;
     const count = 1 + (first % 4);
     const advanceMs = second % 3 === 0 ? 0 : second % 50 === 1 ? 400 : second % 40;

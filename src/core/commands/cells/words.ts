@@ -97,7 +97,7 @@ export function* writeCells(
 ): Job {
   const { key, value } = cells;
   const { skippedBytes } = parts;
-  for (let n = 0; n < count; ) {
+  for (let n = 0; n < count;) {
     if (n++ === 0) cells.seek(rank);
     else if (isDown === true) cells.previous();
     else cells.next();

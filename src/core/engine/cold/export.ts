@@ -106,7 +106,7 @@ class Export {
 
   /** Copies the hot records, and notes the places of the others. False: the block is malformed. */
   #takeRecords(body: Uint8Array): boolean {
-    for (let at = 0; at < body.length; ) {
+    for (let at = 0; at < body.length;) {
       const end = readItem(body, at, body.length, this.#item);
       if (end < 0) return false;
       if (this.#item.isCold) {

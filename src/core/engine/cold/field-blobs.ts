@@ -17,7 +17,7 @@ import type { Pages } from '../collections/page-table.ts';
  */
 export function addFieldBlobs(ids: number[], pages: Pages, root: number, hash: number | null) {
   const [step, headBytes] = [childBytesOf(ORDER.HASH), cellHeadOf(ORDER.HASH)];
-  for (let id = root; ; ) {
+  for (let id = root; ;) {
     const address = pages.addressOf(id);
     const [bytes, page] = [pages.slab.bytesAt(address), pages.pageAt(address)];
     const end = page + PAGE.BODY + getU16(bytes, page + PAGE.USED);

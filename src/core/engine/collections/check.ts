@@ -68,7 +68,7 @@ function rootsIn(table: Table | undefined): Set<number> {
 }
 
 function checkRoots(pages: Pages, first: number, roots: Set<number>): void {
-  for (let id = first, previous = 0; id !== 0; ) {
+  for (let id = first, previous = 0; id !== 0;) {
     assert(roots.delete(id), 'memory-bound', 'a tree has no key');
     const address = pages.addressOf(id);
     const bytes = pages.slab.bytesAt(address);

@@ -253,7 +253,7 @@ export class Cursor {
       const first = page + PAGE.BODY + CHILD.COUNT;
       let slot = 0;
       if (2 * left < total) {
-        for (total = getU32(bytes, first); left >= total; ) {
+        for (total = getU32(bytes, first); left >= total;) {
           left -= total;
           total = getU32(bytes, first + ++slot * childBytes);
         }
@@ -363,7 +363,7 @@ export class Cursor {
       const page = pages.pageAt(address);
       if (this.#enter(address, depth, bytes, page)) break;
       let low = 0;
-      for (let high = getU16(bytes, page + PAGE.CELLS) - 1; low < high; ) {
+      for (let high = getU16(bytes, page + PAGE.CELLS) - 1; low < high;) {
         const middle = (low + high + 1) >>> 1;
         if (this.#reaches(key, bytes, page + PAGE.BODY + middle * this.childBytes)) low = middle;
         else high = middle - 1;
@@ -382,7 +382,7 @@ export class Cursor {
 
   #reachesFirstKey(key: Span, child: number): boolean {
     const { pages, budget } = this.space;
-    for (let id = child; ; ) {
+    for (let id = child; ;) {
       const address = pages.addressOf(id);
       const bytes = pages.slab.bytesAt(address);
       const first = pages.pageAt(address) + PAGE.BODY;

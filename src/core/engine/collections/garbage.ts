@@ -147,7 +147,7 @@ export function addOwned(pages: Pages, id: number, owned: number[], blobs: numbe
   if (next !== 0) owned.push(next);
   if (level === STACK_LEVEL) owned.push(...stackIn(bytes, at));
   const end = at + PAGE.BODY + getU16(bytes, at + PAGE.USED);
-  for (let cell = at + PAGE.BODY; cell < end; ) {
+  for (let cell = at + PAGE.BODY; cell < end;) {
     if (level === 0) addBlobs(blobs, bytes, cell, cellHeadOf(order));
     else owned.push(getU32(bytes, cell));
     cell += level === 0 ? getU16(bytes, cell) : childBytesOf(order);

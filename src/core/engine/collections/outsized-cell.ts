@@ -11,7 +11,7 @@ import type { Pages } from './page-table.ts';
 
 /** Returns the cell's flat bytes, or 0. No request may be changing the tree. */
 export function outsizedCellBytes(pages: Pages, root: number): number {
-  for (let id = root; id !== 0; ) {
+  for (let id = root; id !== 0;) {
     const address = pages.addressOf(id);
     const bytes = pages.slab.bytesAt(address);
     const page = pages.pageAt(address);

@@ -244,7 +244,7 @@ export function cutFromLeaf(tree: Cursor, most: number): number {
 
 /** Removes the ranks [from, to), which are not all. Whole subtrees become garbage. */
 export function cutRange(tree: Cursor, from: number, to: number): void {
-  for (let left = to - from; left > 0; ) {
+  for (let left = to - from; left > 0;) {
     tree.moveTo(from);
     const depth = depthOfCovered(tree, left);
     left -= depth < 0 ? cutFromLeaf(tree, left) : cutChildren(tree, depth, left);

@@ -230,7 +230,7 @@ export class SnapshotReader {
   }
 
   #readRecords(bytes: Uint8Array, from: number, end: number): void {
-    for (let at = from; at < end && this.fault === null; ) {
+    for (let at = from; at < end && this.fault === null;) {
       const first = itemDatabase(bytes, at);
       const table = this.tables.find(({ database }) => database === first);
       const count = table === undefined ? 0 : this.#lookAhead(table, bytes, at, end);
@@ -247,7 +247,7 @@ export class SnapshotReader {
   #lookAhead(table: Table, bytes: Uint8Array, from: number, end: number): number {
     const source = this.#source;
     table.ahead.begin(bytes);
-    for (let at = from; at < end && !table.ahead.isFull; ) {
+    for (let at = from; at < end && !table.ahead.isFull;) {
       if (itemDatabase(bytes, at) !== table.database) break;
       at = readItem(bytes, at, end, source);
       if (at < 0) break;

@@ -188,7 +188,7 @@ export class Blocks {
   freeRuns(region: number, bytesMin: number): Uint8Array[] {
     const bytes = this.#regions[region]!;
     const runs: Uint8Array[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const block = region * this.blocksPerRegion + at / BLOCK_BYTES;
       const end = at + this.#runBlocks[block]! * BLOCK_BYTES;
       if (this.#isFree[block] === 1 && end - at >= bytesMin) runs.push(bytes.subarray(at, end));

@@ -99,7 +99,7 @@ export class ExpiryHeap {
     if (!(time > this.deadline)) return 0;
     const deadlines = this.#deadlines;
     let expired = 0;
-    for (let index = 0; expired < most; ) {
+    for (let index = 0; expired < most;) {
       if (index < this.count && time > deadlines[2 * index]!) {
         expired++;
         index = 2 * index + 1;
@@ -115,7 +115,7 @@ export class ExpiryHeap {
 
   /** The records whose deadline has passed at `time`, in an order that differs between replicas. */
   *expired(time: number): Iterable<number> {
-    for (const left = [0]; left.length > 0; ) {
+    for (const left = [0]; left.length > 0;) {
       const index = left.pop()!;
       if (index >= this.count || !(time > this.#deadlines[2 * index]!)) continue;
       yield this.#addresses[4 * index + ADDRESS]!;

@@ -123,7 +123,7 @@ function* drawKey({ budget, call, draft }: TxContext): Job<KeyWalk | null> {
   for (let draws = 0; keys > 0 && draws < DRAWS_MAX; draws++) {
     const hashHigh = call.sample(Math.ceil(2 ** 32 / width)) * width;
     const walk = new KeyWalk(draft, { hashHigh, hashLow: 0 });
-    for (let place = call.sample(Math.min(keys, RANGE_KEYS.MAX)); ; ) {
+    for (let place = call.sample(Math.min(keys, RANGE_KEYS.MAX)); ;) {
       if (budget.isSpent) yield;
       if (!walk.step()) continue;
       if (walk.isAtEnd || walk.hashHigh >= hashHigh + width) break;

@@ -117,7 +117,7 @@ export class ListReader {
     const words = this.nextWords;
     if (words > COMMAND_WORDS_MAX) return false;
     args.begin(bytes, words);
-    for (at += COMMAND_BYTES; args.count < words; ) {
+    for (at += COMMAND_BYTES; args.count < words;) {
       const length = end - at < 4 ? -1 : getU32BE(bytes, at) | 0;
       if (length < 0 || length > end - at - 4) return false;
       args.push(at + 4, length);

@@ -182,7 +182,7 @@ function cellsOf<Item>({ names, cell }: EtcdSpace, list: number, read: () => Ite
 /** Calls `write` with `space.names` at each cell that has the prefix. */
 export function* listCells(run: Run, prefix: Uint8Array, write: () => void): Job {
   const { space, reply } = run;
-  for (let from = NONE; !reply.isOver; ) {
+  for (let from = NONE; !reply.isOver;) {
     const { names, cell } = space;
     cell.of(prefix[0]!).key(prefix.subarray(1)).key(from);
     if (!names.seekWithin(cell, prefix.length)) return;

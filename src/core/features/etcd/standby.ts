@@ -74,7 +74,7 @@ export const applyToEtcd = (
 /** Returns a stamp of each key of a cluster, or the TTL of each lease. */
 function* listAll(cluster: Server, list: CopyQuery['list']): Talk<Stamps> {
   const all: Stamps = new Map();
-  for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+  for (let from: Uint8Array | null = new Uint8Array(0); from !== null;) {
     const words: Question = ['FOLLOW', 'ETCDLIST', `${CATALOG_GROUP}`, list, from, `${STAMPS_MAX}`];
     const page: Reply = (yield* cluster.demand([words]))[0]!.items[2]!;
     for (const it of stampsIn(page)) all.set(...it);
@@ -114,7 +114,7 @@ export function* restartLeases(
 /** Removes etcd's keys and leases from a standby. */
 export function* clearEtcd(standby: Pick<Standby, 'attempt' | 'reader' | 'writeJoined'>): Talk {
   yield* applyToEtcd(standby, 0, [['REVOKEALL']]);
-  for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+  for (let from: Uint8Array | null = new Uint8Array(0); from !== null;) {
     const { stamps, next }: StampsPage = yield* pageOf(standby.reader, from);
     yield* applyToEtcd(
       standby,
@@ -208,7 +208,7 @@ export class MirroredEtcd implements Mirrored {
   *#differences(space: EtcdSpace, list: CopyQuery['list']): Talk<Set<string>> {
     const held = yield* listAll(this.#standby.reader, list);
     const differing = new Set<string>();
-    for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+    for (let from: Uint8Array | null = new Uint8Array(0); from !== null;) {
       const { stamps, next }: StampPage = ownPageOf(space, { list, from, count: STAMPS_MAX });
       for (const [key, stamp] of stamps) {
         const name = latin1(key);

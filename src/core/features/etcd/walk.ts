@@ -42,7 +42,7 @@ export function* walkKeys(
     if (isFound && version.revision > revision) isFound = yield* goBack(run, revision);
     return !isFound || version.isDelete || visit(version);
   }
-  for (let names = new MergedNames(space, range, revision); names.next(); ) {
+  for (let names = new MergedNames(space, range, revision); names.next();) {
     const { source, at, bytes } = names.name;
     const hasHead = version.loadNewest(source, at + 1, at + bytes);
     assert(hasHead, 'internal', "a name of etcd's keys has no head");

@@ -51,7 +51,7 @@ export class Layout {
   *#writeTokens({ source, at: from, bytes }: Span): Job {
     const { INDENT, NEWLINE, SPACE } = this.#spacing;
     const end = from + bytes;
-    for (let at = from; at < end; ) {
+    for (let at = from; at < end;) {
       const byte = source[at]!;
       const previous = this.#previous;
       if (isClosing(byte)) this.#depth--;

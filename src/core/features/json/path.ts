@@ -207,7 +207,7 @@ class PathParser {
     const quote = this.#text[this.#at];
     if (quote !== '"' && quote !== "'") return null;
     let content = '';
-    for (this.#at++; !this.#take(quote); ) {
+    for (this.#at++; !this.#take(quote);) {
       const character = this.#text[this.#at] ?? this.#fail('a string does not end');
       if (character === '\\') content += this.#escape();
       else content += this.#text[this.#at++];

@@ -51,7 +51,7 @@ export class Pattern {
     const pending: number[] = [];
     let before = EDGE;
     let work = 0;
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const size = at < end ? sequenceSize(source, at, end) : 0;
       const point = at < end ? codePointAt(source, at, size) : EDGE;
       work += this.#advance(pending, before, point);

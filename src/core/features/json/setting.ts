@@ -114,7 +114,7 @@ function addMember(edits: Edits, vacancy: Vacancy | null, value: Span): void {
 /** Returns the node of `tree` that has the same names and indexes above it as `node` in `old`, or NO_NODE. */
 function* counterpartOf(old: JsonTree, node: Node, tree: JsonTree): Job<Node> {
   let same = ROOT;
-  for (let parent = ROOT; parent !== node && same !== NO_NODE; ) {
+  for (let parent = ROOT; parent !== node && same !== NO_NODE;) {
     let [child, index] = [old.first(parent), 0];
     for (; old.after(child) <= node; index++) child = old.next(parent, child);
     old.meter.spend(WORK.CELL + WORK.STEP * index);

@@ -71,7 +71,7 @@ export function* unquoted(text: Span, meter: Meter): Job<Span> {
   meter.spend(WORK.CELL + text.bytes);
   if (!inside.includes(BACKSLASH)) return spanOf(inside);
   const content = new TextBuffer(inside.length);
-  for (let at = text.at + 1; at < end; ) {
+  for (let at = text.at + 1; at < end;) {
     at = unescapeBlock(content, source, at, Math.min(end, at + LOOP_BLOCK_BYTES));
     meter.spend(WORK.STEP * Math.min(inside.length, LOOP_BLOCK_BYTES));
     if (meter.isDue) yield;

@@ -208,7 +208,7 @@ function* lrem(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const isDown = wanted < 0;
   let removed = 0;
   let rank = isDown ? cells.count - 1 : 0;
-  for (let has = cells.seek(rank); has; ) {
+  for (let has = cells.seek(rank); has;) {
     if (isAt(cells, element, keys)) {
       cells.remove();
       if (++removed === Math.abs(wanted)) break;

@@ -52,7 +52,7 @@ export class SubscriberCounts {
 /** It ignores a row of an unknown kind, and one that is cut off. */
 export function decodeCounts(bytes: Uint8Array): SubscriberCounts {
   const counts = new SubscriberCounts(bytes[0] === 1);
-  for (let at = 1; at + ROW_HEAD_BYTES <= bytes.length; ) {
+  for (let at = 1; at + ROW_HEAD_BYTES <= bytes.length;) {
     const end = at + ROW_HEAD_BYTES + 256 * bytes[at + 5]! + bytes[at + 6]!;
     if (end > bytes.length) break;
     const name = latin1(bytes.subarray(at + ROW_HEAD_BYTES, end));

@@ -83,7 +83,7 @@ export class DraftOrder {
     const { from, to } = this.#ranks(index, bounds);
     const stored = new StoredKey();
     if (from < to) tree.seek(isReverse ? to - 1 : from);
-    for (let left = to - from; left > 0 || changes.size > 0; ) {
+    for (let left = to - from; left > 0 || changes.size > 0;) {
       const name = left > 0 ? tree.nameIn(index) : null;
       const change = changes.peek();
       let order = change === null ? -1 : 1;

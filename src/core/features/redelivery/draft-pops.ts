@@ -334,7 +334,7 @@ const [CR, DOLLAR, COMMA, MINUS, ZERO] = [0x0d, 0x24, 0x2c, 0x2d, 0x30];
 /** The bulk strings and doubles of a reply, whatever arrays they are in. */
 function stringsIn(source: Uint8Array, from: number, end: number): Span[] {
   const strings: Span[] = [];
-  for (let at = from; at < end; ) {
+  for (let at = from; at < end;) {
     const start = at + 1;
     const kind = source[at];
     while (source[at] !== CR) at++;

@@ -106,7 +106,7 @@ export const revisionOfHeldPop = (first: Uint8Array): number => getU64BE(first, 
 export function readHeldPop(source: Uint8Array): HeldPop | null {
   if (source.length < HEAD_BYTES || source.length > PARTS_MAX * PART_BYTES) return null;
   const words: Span[] = [];
-  for (let at = HEAD_BYTES; at < source.length; ) {
+  for (let at = HEAD_BYTES; at < source.length;) {
     const bytes = source.length - at < 4 ? -1 : getU32BE(source, at);
     if (bytes < 0 || bytes > Math.min(VALUE_BYTES_MAX, source.length - at - 4)) return null;
     words.push({ source, at: at + 4, bytes });

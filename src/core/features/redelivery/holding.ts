@@ -59,7 +59,7 @@ function* listPops(
   ask: Ask,
   visit: (ticket: Uint8Array, pop: HeldPop) => void,
 ): Talk<boolean> {
-  for (let after: string | Uint8Array = ''; ; ) {
+  for (let after: string | Uint8Array = ''; ;) {
     const { kind, items }: Reply = yield* ask(['REDELIVER', 'LIST', `${group}`, after]);
     if (kind === '-') return false;
     if (items.length === 0) return true;
@@ -82,7 +82,7 @@ export function* forgetPops(groups: readonly number[], ask: Ask): Talk<Write[]> 
 
 /** Yields the commands that put back all held elements, the newest first, as the group's leader would. */
 function* returnAll(state: StoreState): Generator<string[]> {
-  for (let before = Number.POSITIVE_INFINITY; heldElements(state) < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; heldElements(state) < before;) {
     before = heldElements(state);
     const held: { readonly ticket: string; readonly revision: number }[] = [];
     forEachHeld(state, (ticket, revision) => held.push({ ticket: latin1(ticket), revision }));

@@ -68,7 +68,7 @@ function jobIn({ bytes: reply, start, used }: Arena, command: Command): Span | n
   if (isBulk ? !mayTake : command.popEnd === null) return null;
   // The reply of a pop that can name several keys starts with the key.
   let skipped = isBulk || command.keys === ONE_KEY ? 0 : 1;
-  for (let at = first; at < used; ) {
+  for (let at = first; at < used;) {
     let next = at + 1;
     while (next < used && reply[next - 1] !== LF) next++;
     if (reply[at] === DOLLAR) {

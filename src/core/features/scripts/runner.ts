@@ -309,7 +309,7 @@ export class ScriptRunner {
     const { call, list, progress } = this.#context;
     const runaways = this.#runaways;
     const host = this.#host;
-    for (let work = firstWork; this.#paused !== null; ) {
+    for (let work = firstWork; this.#paused !== null;) {
       if (budget.isSpent) yield;
       const { spent, limit } = budget;
       const { usedAtPause } = host;

@@ -136,7 +136,7 @@ export function* awaitBuilds(
   wait: Wait | null,
 ): Talk<string[]> {
   const stalled: string[] = [];
-  for (let at = 0; at < names.length; ) {
+  for (let at = 0; at < names.length;) {
     const info = yield* ask(bytesOfWords(['FT.INFO', names[at]!]));
     const share = info.kind === '-' ? 1 : Number(textIn(fieldIn(info, 'percent_indexed')!));
     if (share >= 1) at++;

@@ -70,7 +70,7 @@ function readOptions(args: Arguments, mayStore: boolean, gets?: number[]): Optio
     firstPattern: null,
     fault: null,
   };
-  for (let word = 2; word < args.count && options.fault === null; ) {
+  for (let word = 2; word < args.count && options.fault === null;) {
     word = readBlock(args, word, options, mayStore, gets);
   }
   return options;

@@ -196,7 +196,7 @@ function* addSlowly(addition: Addition, args: Arguments, keys: KeySpace, out: Re
 
 function* xtrim(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const trimming = new Trimming();
-  for (let word = 2; word < args.count; ) {
+  for (let word = 2; word < args.count;) {
     const next = trimming.read(args, word, keys.level);
     if (typeof next === 'string') return out.error(next);
     if (next === word) return out.error(SYNTAX_ERROR_TEXT);

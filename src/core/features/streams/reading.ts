@@ -61,7 +61,7 @@ function optionIn(args: Arguments, word: number, level: number) {
 }
 
 function findStreams(args: Arguments, level = SINCE.redis8): number {
-  for (let word = 1; ; ) {
+  for (let word = 1; ;) {
     const option = optionIn(args, word, level);
     if (option === null) return 0;
     if (option === 'STREAMS') return word;
@@ -98,7 +98,7 @@ export function readRequest(
     streams: 0,
     keys: 0,
   };
-  for (let word = 1; request.streams === 0; ) {
+  for (let word = 1; request.streams === 0;) {
     const option = optionIn(args, word, keys?.level ?? SINCE.redis8);
     if (option === null) return SYNTAX_ERROR_TEXT;
     if (option === 'STREAMS') request.streams = word + 1;

@@ -85,7 +85,7 @@ export function* trimWithReferences(stream: Collection, count: number, keys: Key
 /** Removes up to `most` of the entries below `end` that no group needs, a whole run at a time. */
 export function* trimAcknowledged(stream: Collection, most: number, end: Id, keys: KeySpace): Job {
   const { cells } = stream;
-  for (let left = most, rank = 0; left > 0 && cells.seek(rank); ) {
+  for (let left = most, rank = 0; left > 0 && cells.seek(rank);) {
     const { unread, pending, holder } = yield* neededFrom(stream, idIn(cells.key), keys);
     const stop = unread < end ? unread : end;
     const isLastRun = pending >= stop;

@@ -32,7 +32,7 @@ interface Field {
 function readFields(args: Arguments): Field[] | string {
   const fields: Field[] = [];
   let overflow: Field['overflow'] | null = 'WRAP';
-  for (let word = 2; word < args.count; ) {
+  for (let word = 2; word < args.count;) {
     const action = args.oneOf(word, ['GET', 'SET', 'INCRBY', 'OVERFLOW']);
     if (action === null || word + WORDS[action] > args.count) return SYNTAX_ERROR_TEXT;
     if (action === 'OVERFLOW') overflow = args.oneOf(word + 1, OVERFLOWS);

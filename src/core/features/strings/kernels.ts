@@ -95,7 +95,7 @@ export const PLAIN_KERNELS: BitKernels = {
     }
   },
   packRegisters(packed, registers) {
-    for (let index = 0, at = 0; index < registers.length; ) {
+    for (let index = 0, at = 0; index < registers.length;) {
       let four = 0;
       for (let shift = 0; shift < 24; shift += 6) four |= registers[index++]! << shift;
       for (let shift = 0; shift < 24; shift += 8) packed[at++] = four >> shift;

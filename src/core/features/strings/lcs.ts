@@ -79,7 +79,7 @@ function matchesOf(left: Uint8Array, right: Uint8Array): Match[] {
   const words = wordsFor(right.length);
   const table = tableOf(left, right);
   const matches: Match[] = [];
-  for (let i = left.length, j = right.length; i > 0 && j > 0; ) {
+  for (let i = left.length, j = right.length; i > 0 && j > 0;) {
     if (left[i - 1] === right[j - 1]) {
       const next = matches.at(-1);
       const length = next?.left === i && next.right === j ? matches.pop()!.length + 1 : 1;

@@ -49,7 +49,7 @@ const scoreOf = (key: Span): Span =>
 /** The smallest key above all those that start with this score. It is valid until the next key. */
 export function keyAbove(score: number): Span {
   const key = orderedKey(score, EMPTY);
-  for (let at = SCORE_BYTES - 1; ++key.source[at]! > 0xff; ) at--;
+  for (let at = SCORE_BYTES - 1; ++key.source[at]! > 0xff;) at--;
   return key;
 }
 

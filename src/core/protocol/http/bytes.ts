@@ -40,7 +40,7 @@ export class ByteQueue {
   /** It must have `count` bytes. */
   moveTo(arena: Arena, count: number): void {
     this.bytes -= count;
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const part = this.#parts[this.#head]!;
       const taken = Math.min(left, part.length - this.#offset);
       putBytes(arena, part, this.#offset, this.#offset + taken);

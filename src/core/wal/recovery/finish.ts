@@ -51,7 +51,7 @@ const isLost = ({ config }: WalState, recovery: Recovery): boolean =>
 /** Zeroes every nonblank block after the end. */
 function planTail(state: WalState, recovery: Recovery, segment: Segment, bytes: Uint8Array): void {
   const { file } = segment;
-  for (let at = recovery.end.offset; at < bytes.length; ) {
+  for (let at = recovery.end.offset; at < bytes.length;) {
     const end = dirtyEnd(bytes, at);
     if (end > at) {
       recovery.isTorn = true;

@@ -265,7 +265,7 @@ class Parser {
 
   #quoted(quote: string): string {
     let text = '';
-    for (this.#at++; this.#text[this.#at] !== quote; ) text += this.#character();
+    for (this.#at++; this.#text[this.#at] !== quote;) text += this.#character();
     this.#at++;
     return text;
   }

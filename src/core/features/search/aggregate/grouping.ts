@@ -20,7 +20,7 @@ interface Group {
 function* combinationsOf(values: readonly Value[]): Generator<Scalar[]> {
   const lists = values.map((value) => (isList(value) ? value : [value]));
   const places = lists.map(() => 0);
-  for (let changed = 0; changed >= 0; ) {
+  for (let changed = 0; changed >= 0;) {
     yield lists.map((list, at) => list[places[at]!] ?? null);
     for (changed = lists.length - 1; changed >= 0; places[changed--] = 0) {
       if (++places[changed]! < lists[changed]!.length) break;

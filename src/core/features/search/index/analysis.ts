@@ -296,7 +296,7 @@ class Collector {
     const isName = rules === 'names';
     if (isName || (text === '' && attribute.flags.has('INDEXEMPTY'))) this.#addWord(attribute, '');
     meter.spend(WORK.STEP * text.length);
-    for (const words = new Words(text, rules); words.next(); ) {
+    for (const words = new Words(text, rules); words.next();) {
       if (words.to - words.from > DOCUMENT_MAX.WORD_BYTES) this.excess = LONG_TERM;
       if (this.excess !== null) return;
       const { word, pair } = words;

@@ -254,7 +254,7 @@ export class ListWriter {
     const count = isTail ? countIn(tree.value) : 0;
     const reader = new BlockReader(term);
     OUT.begin(entries.length + bytes + SLACK_BYTES);
-    for (reader.open(entries, 0, entries.length); reader.next(); ) OUT.copy(reader);
+    for (reader.open(entries, 0, entries.length); reader.next();) OUT.copy(reader);
     reader.open(source, at, at + bytes - (isTail ? TRAILER_BYTES : 0));
     while (reader.next()) OUT.copy(reader);
     const tail = isTail ? { count, last: OUT.last, isAppended: false } : null;

@@ -173,10 +173,10 @@ export class Positions {
 
 export function occurrencesIn(value: Span): Occurrences[] {
   const found: Occurrences[] = [];
-  for (const reader = new ValueReader(value, 0); reader.at < reader.end; ) {
+  for (const reader = new ValueReader(value, 0); reader.at < reader.end;) {
     const positions: number[] = [];
     found.push({ attribute: reader.source[reader.at++]!, positions });
-    for (let position = -1; reader.at < reader.end; ) {
+    for (let position = -1; reader.at < reader.end;) {
       const distance = reader.varint();
       if (distance === 0) break;
       position += distance;
@@ -288,7 +288,7 @@ export class DocumentCell implements DocumentSizes {
   /** Without `hasPacked` it leaves out the words, stems and sounds of a PACKED index. */
   terms(hasPacked = true): string[] {
     const terms: string[] = [];
-    for (const reader = this.#atTerms(); reader.at < reader.end; ) {
+    for (const reader = this.#atTerms(); reader.at < reader.end;) {
       const term = reader.counted();
       if (term.source[term.at] !== KIND.END.charCodeAt(0)) terms.push(textIn(term));
       else if (hasPacked) addWords(terms, new ValueReader(term, 1 + FINGERPRINT_BYTES));
@@ -316,7 +316,7 @@ export class DocumentCell implements DocumentSizes {
   /** What follows the kind and the attribute in each of their terms. */
   #rests(kind: string, { position }: Attribute): Span[] {
     const rests: Span[] = [];
-    for (const reader = this.#atTerms(); reader.at < reader.end; ) {
+    for (const reader = this.#atTerms(); reader.at < reader.end;) {
       const { source, at, bytes } = reader.counted();
       if (source[at]! >= KIND.WORD.charCodeAt(0) || source[at + 1]! > position) break;
       this.steps++;

@@ -188,7 +188,7 @@ export function* documentsByKey(state: StoreState, overlay: Overlay): Generator<
 export function* termsFrom({ head, tree, keys }: Overlay, kind: string, prefix: string) {
   const start = head + kind;
   const first = start + escaped(prefix);
-  for (let from = first; ; ) {
+  for (let from = first; ;) {
     const stored = tree.rankOf(from) < tree.count ? textIn(tree.key) : null;
     const added = keys[placeOf(keys, from)] ?? null;
     const key = stored === null || (added !== null && added < stored) ? added : stored;

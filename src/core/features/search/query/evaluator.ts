@@ -180,7 +180,7 @@ export class Evaluator {
     let row = 0;
     let entries = 0;
     if (meter.isDueAfter(LOOKUP_STEPS)) yield;
-    for (let document = list.seek(candidates?.documents[0] ?? 0); document !== NO_DOCUMENT; ) {
+    for (let document = list.seek(candidates?.documents[0] ?? 0); document !== NO_DOCUMENT;) {
       if (candidates !== null) row = candidates.rowFrom(document, row);
       if (
         candidates === null ||

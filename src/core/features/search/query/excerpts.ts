@@ -158,7 +158,7 @@ export class Excerpts {
     };
     const matched = new Set<number>();
     const wanted = new Set<string>();
-    for (const parts: Plan[] = [plan]; parts.length > 0; ) {
+    for (const parts: Plan[] = [plan]; parts.length > 0;) {
       const part = parts.pop()!;
       if (part.kind === 'optional') parts.push(part.part);
       for (const inner of 'parts' in part ? part.parts : []) parts.push(inner);

@@ -55,7 +55,7 @@ export class Hits {
       low = high + 1;
       high += stride;
     }
-    for (high = Math.min(high, count); low < high; ) {
+    for (high = Math.min(high, count); low < high;) {
       const middle = (low + high) >>> 1;
       if (documents[middle]! < document) low = middle + 1;
       else high = middle;
@@ -121,7 +121,7 @@ class Merge {
 export function* united(meter: SearchMeter, one: Hits, other: Hits, combine: Combine): Job<Hits> {
   if (one.count === 0 || other.count === 0) return one.count === 0 ? other : one;
   const merge = new Merge(one, other);
-  for (let added = BLOCK; added === BLOCK; ) {
+  for (let added = BLOCK; added === BLOCK;) {
     added = merge.step(combine);
     if (meter.isDueAfter(1 + (added >>> 2))) yield;
   }

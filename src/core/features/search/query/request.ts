@@ -68,7 +68,7 @@ function readReturned(reader: OptionReader, request: SearchRequest): void {
 
 function* readNames(reader: OptionReader, meter: SearchMeter, itemsMax: number): Job<string[]> {
   const names: string[] = [];
-  for (const end = reader.listEnd(itemsMax); reader.word < end; ) {
+  for (const end = reader.listEnd(itemsMax); reader.word < end;) {
     names.push(reader.name(KEY_BYTES_MAX));
     if (meter.isDueAfter(4 + (names.at(-1)!.length >>> 3))) yield;
   }

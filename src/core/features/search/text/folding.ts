@@ -40,7 +40,7 @@ export function foldCase(text: string): string {
   const table = foldedCharacters();
   let folded = '';
   let copied = 0;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const end = at + characterBytes(text, at);
     const character = table.get(text.slice(at, end));
     if (character !== undefined) {

@@ -96,7 +96,7 @@ export function soundOf(word: string): string | null {
   if (word.length < WORD_BYTES.MIN || word.length > WORD_BYTES.MAX) return null;
   const letters = withoutAccents(word);
   let code = /^[aeiouy]/.test(letters) ? 'A' : '';
-  for (let at = 0; at < letters.length && code.length < CODE_LENGTH; ) {
+  for (let at = 0; at < letters.length && code.length < CODE_LENGTH;) {
     const rule = rulesOf(letters[at]!).find(({ pattern }) => {
       pattern.lastIndex = at;
       return pattern.test(letters);

@@ -25,7 +25,7 @@ export function* tagsOf(
   separator: string,
   isCaseSensitive: boolean,
 ): Generator<string, void, void> {
-  for (let from = 0; from <= value.length; ) {
+  for (let from = 0; from <= value.length;) {
     const found = separator === '' ? -1 : value.indexOf(separator, from);
     const to = found < 0 ? value.length : found;
     yield normalTag(value.slice(from, to), isCaseSensitive);

@@ -13,7 +13,7 @@ const textOf = (bytes: string): string => decodeUtf8(latin1Bytes(bytes));
 
 function wordsOf(text: string, isPlain: boolean): string[] {
   const found: string[] = [];
-  for (const words = new Words(bytesOf(text), isPlain ? 'plain' : 'unicode'); words.next(); ) {
+  for (const words = new Words(bytesOf(text), isPlain ? 'plain' : 'unicode'); words.next();) {
     found.push(textOf(words.pair === null ? words.word : `${words.word}+${words.pair}`));
   }
   return found;

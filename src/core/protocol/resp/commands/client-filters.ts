@@ -142,7 +142,7 @@ export function readFilters(
   const tests = new Map<string, Test>();
   const [ids, otherIds] = [new Set<number>(), new Set<number>()];
   let skipsCaller = isKill;
-  for (let word = from; word < args.count; ) {
+  for (let word = from; word < args.count;) {
     const name = args.quoted(word++).toUpperCase();
     if (word === args.count) return SYNTAX_ERROR_TEXT;
     if (name.replace(/^NOT-/, '') === 'ID') {

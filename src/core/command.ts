@@ -29,7 +29,7 @@ export const COMMAND_FLAG = {
   AFTER_POP: 8,
   /** Only on READ_COMMANDS: the result may be POSTPONED, and the key is a label (ADR 0121). */
   MAY_POSTPONE: 16,
-  /** From feature level 8 on, only on COMMANDS: NO_GROWTH is set because memory is full, and not the disk. */
+  /** From feature level 8 on: a member is short of memory. That is the reason for NO_GROWTH, and on an entry's first command it pauses the builds of search indexes. */
   FOR_MEMORY: 16,
   /** With MAY_POSTPONE: an earlier attempt was postponed. Without a value, this one can only continue. */
   REPEATED: 32,

@@ -11,6 +11,7 @@
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
+import { FLAGS_AT } from '../../../src/core/command.ts';
 import type { Session } from '../../../src/core/engine/sessions/sessions.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
 import { TableIterator } from '../../../src/core/engine/table/iterator.ts';
@@ -104,7 +105,8 @@ export class ReferenceChecker {
     const answers = commands.map((command) =>
       command === null ? answer(STATUS.MALFORMED) : this.#apply(store!, command),
     );
-    if (store?.endEntry() === true) this.transactions.changed(store);
+    const firstFlags = commands.length > 0 ? entry[ENTRY_HEADER_BYTES + FLAGS_AT]! : 0;
+    if (store?.endEntry(firstFlags) === true) this.transactions.changed(store);
     const statuses = answers.map(({ status }) => status);
     this.#advanceChain(header, statuses, store && this.#witness!.follow(entry, answers, store));
   }

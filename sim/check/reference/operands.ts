@@ -95,7 +95,7 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   const rest =
     operation === OPERATION.COMMANDS
       ? flags & ~(COMMAND_FLAG.NO_GROWTH | afterPop | records | memory)
-      : flags;
+      : flags & ~memory;
   return rest === 0 || (rest === COMMAND_FLAG.SESSION && rule.mayHaveSession);
 }
 

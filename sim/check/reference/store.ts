@@ -120,15 +120,18 @@ export class ReferenceStore {
   }
 
   /** Goes on with an index and with etcd's keys. Returns whether there was an index to build. */
-  endEntry(): boolean {
+  endEntry(firstFlags = 0): boolean {
+    const lacksMemory =
+      this.settings.featureLevel >= SINCE.memoryLimits &&
+      (firstFlags & COMMAND_FLAG.FOR_MEMORY) !== 0;
     const draft = new Draft(this);
     buildStep(draft, this.keys, this.#expiredPerEntryMax);
     if (draft.isChanged) this.revision++;
     this.search.settle();
     const room =
       this.#copyRoom() ?? this.etcd.ceilingOfOthers(limitOf(this)) - this.keys.logicalBytes;
-    const isReplaced = !this.search.isBuilding && this.#rebuildStep();
-    if (room > 0) this.search.buildStep(this.#expiredPerEntryMax);
+    const isReplaced = !lacksMemory && !this.search.isBuilding && this.#rebuildStep();
+    if (room > 0 && !lacksMemory) this.search.buildStep(this.#expiredPerEntryMax);
     this.etcd.endEntry();
     return draft.isChanged || isReplaced;
   }

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
 import { quotaForDisk } from '../../../src/core/default-quota.ts';
+import { hasSearchWork } from '../../../src/core/features/search/index/background.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { lacksMemory, MEMORY } from '../../../src/node/storage/memory-room.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
@@ -161,3 +162,23 @@ test.each([
     expect(scenario.state(3).groups[0]!.store.settings!.quotaBytes).toBe(quota);
   },
 );
+
+test('the build of a search index waits while a member is short of memory, also under writes', () => {
+  const knobs = { settings: { featureLevel: 8 }, expiredPerEntryMax: 32 };
+  const { scenario, leader, one, client } = startSmall(knobs);
+  client.ask('HSET document tag blue');
+  for (let batch = 0; scenario.state(leader).space.memory.worstLevel < MEMORY.SHORT; batch++) {
+    client.ask(['MSET', ...keysOf(batch).flatMap((key) => [key, VALUE])]);
+    scenario.pass(20);
+  }
+  expect(client.ask('FT.CREATE index SCHEMA tag TAG')).toEqual([OK]);
+  for (let round = 0; round < 20; round++) client.ask(`DEL k0:${round}`);
+  scenario.pass(500);
+  const { store } = scenario.state(leader).groups[0]!;
+  expect(hasSearchWork(store)).toBe(true);
+
+  restartWith(scenario, one, { fullMemoryBytes: 64 * MIB });
+  scenario.pass(3000);
+  expect(hasSearchWork(store)).toBe(false);
+  expect(client.ask('FT.SEARCH index * LIMIT 0 0')).toEqual(['*1\r\n:1\r\n']);
+});

@@ -21,7 +21,7 @@ import { assert } from '../../base/assert.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import { SINCE } from '../capabilities.ts';
-import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
+import { COMMAND_FLAG, type CommandView, FLAGS_AT, readCommand } from '../command.ts';
 import { advanceChain } from '../engine/chain.ts';
 import { CHANGE } from '../engine/change-lane.ts';
 import { endSession, nextRevision, removeRecord, useSession } from '../engine/changes.ts';
@@ -168,12 +168,15 @@ function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
 }
 
 function endPages(state: StoreState, run: EntryRun): boolean {
-  run.ending ??= state.hooks.endEntry === null ? endEntry(state) : workAndEnd(state);
+  run.ending ??= state.hooks.endEntry === null ? endEntry(state) : workAndEnd(state, run);
   return run.ending.next().done === true;
 }
 
-function* workAndEnd(state: StoreState): Job {
-  yield* state.hooks.endEntry!(state);
+function* workAndEnd(state: StoreState, { entry, header }: EntryRun): Job {
+  const hasFlags = header.kind === ENTRY_KIND.COMMANDS && header.count > 0;
+  const flags = hasFlags ? entry[ENTRY_HEADER_BYTES + FLAGS_AT]! : 0;
+  const hasLevel = state.settings !== null && state.settings.featureLevel >= SINCE.memoryLimits;
+  yield* state.hooks.endEntry!(state, hasLevel && (flags & COMMAND_FLAG.FOR_MEMORY) !== 0);
   yield* endEntry(state);
 }
 

@@ -169,13 +169,19 @@ describe('the quota', () => {
 describe('an invalid command', () => {
   const refused = (command: Command): number => Replica.formed().one(command).status;
 
+  test('is a PUT with the flag FOR_MEMORY only below level 8', () => {
+    const statusAt = (featureLevel: number): number =>
+      Replica.formed({ featureLevel }).one(put('k', 'v', { flags: 16 })).status;
+    expect([statusAt(7), statusAt(8)]).toEqual([STATUS.MALFORMED, STATUS.OK]);
+  });
+
   test('is malformed: reads, unknown operations, flags and operands that do not belong', () => {
     const bad: Command[] = [
       keyed(OPERATION.GET, 'k'),
       { operation: 0 },
       { operation: 9 },
       { operation: 255 },
-      ...[2, 4, 8, 16, 32, 64, 128].map((flags) => put('k', 'v', { flags })),
+      ...[2, 4, 8, 32, 64, 128].map((flags) => put('k', 'v', { flags })),
       keyed(DELETE, 'k', { value: bytesOf('v') }),
       keyed(DELETE, 'k', { flags: 8 }),
       keyed(INCREMENT, 'k', { value: digits(1), flags: 32 }),

@@ -28,8 +28,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.INCREMENT] = SESSION;
   table[OPERATION.APPEND] = SESSION;
   table[OPERATION.TRANSACTION] = SESSION | AUTHOR;
-  table[OPERATION.COMMANDS] =
-    SESSION | NO_GROWTH | FOR_MEMORY | AUTHOR | AFTER_POP | TICKET | RECORDS_JOB;
+  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR | AFTER_POP | TICKET | RECORDS_JOB;
   table[OPERATION.CLOCK] = 0;
   table[OPERATION.EVICT] = 0;
   table[OPERATION.ETCD] = 0;
@@ -45,7 +44,8 @@ export const usesDatabase = (operation: number): boolean => operation <= OPERATI
 /** Whether the command's flags and operands are valid for its operation. */
 export function isWellFormed({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
   const allowed = FLAGS_ALLOWED[operation]!;
-  if (allowed === UNKNOWN || (flags & ~allowed) !== 0 || keyBytes > KEY_BYTES_MAX) return false;
+  if (allowed === UNKNOWN || (flags & ~(allowed | FOR_MEMORY)) !== 0 || keyBytes > KEY_BYTES_MAX)
+    return false;
   if ((flags & (AUTHOR | TICKET)) !== 0) {
     const authorBytes = (flags & TICKET) === 0 ? keyBytes : keyBytes - TICKET_KEY_BYTES;
     return (flags & AUTHOR) !== 0 && authorBytes > 0 && authorBytes <= AUTHOR_BYTES_MAX;

@@ -17,7 +17,7 @@ test('the work at the end of an entry pauses inside a feature, and goes on there
       done.push(name);
     },
   });
-  const job = joinHooks([offer('first'), offer('second')]).endEntry!(new Replica().state);
+  const job = joinHooks([offer('first'), offer('second')]).endEntry!(new Replica().state, false);
   const steps = [1, 2, 3].map(() => [job.next().done, ...done]);
   expect(steps).toEqual([[false], [false, 'first'], [true, 'first', 'second']]);
 });

@@ -69,8 +69,8 @@ export interface Events {
   batchBegins: Event;
   /** It has ended or paused. Drop all references to its bytes and to records. */
   batchStopped: Event;
-  /** Replicated work after the commands of each entry. It must be bounded, and may pause. */
-  endEntry: (state: StoreState) => Job;
+  /** Replicated work after the commands of each entry. It must be bounded, and may pause. `lacksMemory` is what the entry says. */
+  endEntry: (state: StoreState, lacksMemory: boolean) => Job;
   /** A slice of work that affects no result. `budget` is roughly a number of records. */
   background: Event<[budget: number]>;
   /** Checks the invariants that are cheap enough for every step of a test. */
@@ -128,8 +128,8 @@ function inOrder<Args extends unknown[]>(hooks: readonly Event<Args>[]): Event<A
 
 function jobsInOrder(hooks: readonly Events['endEntry'][]): Events['endEntry'] | null {
   if (hooks.length <= 1) return only(hooks);
-  return function* (state) {
-    for (const hook of hooks) yield* hook(state);
+  return function* (state, lacksMemory) {
+    for (const hook of hooks) yield* hook(state, lacksMemory);
   };
 }
 

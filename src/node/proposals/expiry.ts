@@ -8,6 +8,7 @@
  * 3. Only an entry frees the pages of deleted collections or etcd's history, trims old pages, or builds
  *    an index. An idle leader proposes one at a time until that is done, or a few for an index of names.
  *    A step of a search index takes longer, and a client's write would wait behind all of them.
+ *    That build waits while a member is short of memory.
  * 4. The time after a leader's last entry does not count against leases (lease-clock.ts). So a leader
  *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
  *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
@@ -22,7 +23,6 @@ import {
 } from '../../core/engine/databases.ts';
 import { LEASE_STEP_MS_MAX } from '../../core/engine/lease-clock.ts';
 import { countedBytes } from '../../core/engine/quota/margins.ts';
-import type { StoreState } from '../../core/engine/state.ts';
 import type { Table } from '../../core/engine/table/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { hasHistoryWork } from '../../core/features/etcd/compaction.ts';
@@ -35,6 +35,7 @@ import type { Group } from '../group.ts';
 import { pauseOf, stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { hasSpaceFor } from '../storage/disk-space.ts';
+import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 import type { ProposalsView, ProposingView } from './view.ts';
 
@@ -94,16 +95,19 @@ export function makeRoom(node: ProposingView, group: Group, entry: Uint8Array): 
 }
 
 /** Whether the next entry would build an index, delete the keys of one, or sweep etcd's history. */
-function hasEntryWork(store: StoreState): boolean {
+function hasEntryWork(node: LogSpaceView, group: Group): boolean {
+  const { store } = group;
   const etcd = etcdOf(store);
   if (etcd !== null && hasHistoryWork(etcd)) return true;
-  return indexesOf(store).isBuilding || hasSearchWork(store);
+  return (
+    indexesOf(store).isBuilding || hasSearchWork(store, memoryLevelOf(node, group) >= MEMORY.SHORT)
+  );
 }
 
 /** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
 function isPageWorkDue(node: LogSpaceView, group: Group): boolean {
   const { store } = group;
-  if (!(store.hooks.endEntry !== null && hasEntryWork(store)) && !hasPagesToTidy(store))
+  if (!(store.hooks.endEntry !== null && hasEntryWork(node, group)) && !hasPagesToTidy(store))
     return false;
   const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
   return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);

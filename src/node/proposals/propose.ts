@@ -9,8 +9,9 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
-import { ENTRY_KIND } from '../../core/entry.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { hasSearchWork } from '../../core/features/search/index/background.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
@@ -169,6 +170,7 @@ function proposeWrites(node: ProposingView, group: Group, { bytes, rows }: Write
   if (limit === null) makeRoom(node, group, bytes);
   if (limit === null && group.store.hooks.uses !== null && evictionOf(group.store) !== null)
     evictAhead(node, group, bytes);
+  if (group.store.hooks.endEntry !== null) pauseBuilds(node, group, bytes);
   const failure = limit ?? proposeEntry(node, group, bytes, rows.count);
   if (failure !== null) {
     const code = refusalCode(failure);
@@ -190,6 +192,14 @@ function proposeWrites(node: ProposingView, group: Group, { bytes, rows }: Write
   noteQueue(node, rows);
   markProposed(node, rows, group, index);
   if (reads !== null) noteEntry(reads.rows, group, index);
+}
+
+/** Every entry builds a part of a new search index, which may need more memory than a member has. */
+function pauseBuilds(node: ProposingView, group: Group, entry: Uint8Array): void {
+  const { store } = group;
+  if (memoryLevelOf(node, group) < MEMORY.SHORT || !hasSearchWork(store)) return;
+  if (hasCapability(store, SINCE.memoryLimits))
+    entry[ENTRY_HEADER_BYTES + FLAGS_AT]! |= COMMAND_FLAG.FOR_MEMORY;
 }
 
 /** Measures the entry's first request, which usually waited longest. */

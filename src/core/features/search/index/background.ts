@@ -2,7 +2,8 @@
  * The work that each entry does for search indexes after its commands. It is replicated, and bounded by
  * the number of keys that an entry may expire. An idle leader proposes empty entries for it.
  *
- * 1. The build goes through database 0 in the order of the keys' hashes. It waits while the quota is full.
+ * 1. The build goes through database 0 in the order of the keys' hashes. It waits while the quota is full,
+ *    and in an entry whose leader has found a member short of memory.
  * 2. The keys of a large index that FT.DROPINDEX DD has dropped go a few at a time. A key that a request
  *    changes meanwhile, even only its expiry, leaves that index and so stays.
  *    This waits while the group refuses writes.
@@ -55,12 +56,14 @@ export const waitingRebuild = (state: StoreState): string | null =>
   rebuildStep(searchOf(state)) === 'wait' ? searchOf(state).successor!.name : null;
 
 /** Whether the next entry would do some of this work. */
-export const hasSearchWork = (state: StoreState): boolean =>
-  mayBuild(state) || mayDelete(state) || (rebuildStepOf(state) ?? 'wait') !== 'wait';
+export const hasSearchWork = (state: StoreState, lacksMemory = false): boolean =>
+  mayDelete(state) ||
+  (!lacksMemory && (mayBuild(state) || (rebuildStepOf(state) ?? 'wait') !== 'wait'));
 
-export function* doSearchWork(state: StoreState): Job {
+export function* doSearchWork(state: StoreState, lacksMemory: boolean): Job {
   const search = searchOf(state);
   if (mayDelete(state)) yield* deleteSome(state, search.catalog.dropping[0]!);
+  if (lacksMemory) return;
   const step = rebuildStepOf(state);
   if (mayBuild(state)) yield* buildSome(state, search.unbuilt.keys().next().value!);
   else if (step === 'build') yield* buildSome(state, search.successor!);

@@ -2,6 +2,7 @@
 import { HEAD_ONLY, newRecordView, readRecord } from '../table/record.ts';
 import type { Slab } from '../table/slab.ts';
 
+/** The copies of blobs that a request's open collections may keep. */
 export const BORROWED_BYTES_MAX = 32 * 1024 * 1024;
 const NONE = new Uint8Array(0);
 
@@ -32,9 +33,12 @@ export class BorrowedValues {
     this.bytes += key.valueBytes;
   }
 
-  /** Drops the copies that no later command needs, so that a request cannot borrow more than the memory. */
-  trim(slab: Slab): void {
-    if (this.bytes < BORROWED_BYTES_MAX) return;
+  /**
+   * Drops the copies that no later command needs, so that a request cannot borrow more than the memory.
+   * It keeps half of `request-memory`, because a script that returns to dropped values reads each whole again.
+   */
+  trim(slab: Slab, requestMemoryBytes: number): void {
+    if (2 * this.bytes < requestMemoryBytes) return;
     for (const key of this.#keys) {
       if (!key.isCold || key.isChanged || key.collection !== null) continue;
       this.#read(slab, key, HEAD_ONLY);

@@ -4,6 +4,7 @@ import { checkWholeStore } from '../../apply/check.ts';
 import { keyed, put, Replica } from '../../apply/testing/fixture.ts';
 import { call, reply, type Words } from '../../apply/testing/fixture-words.ts';
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
+import { USUAL_NAMED } from '../../named-settings.ts';
 import { OPERATION, STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { BORROWED_BYTES_MAX } from './borrowed.ts';
 import { exportSnapshot } from './export.ts';
@@ -17,8 +18,8 @@ class ColdReplica {
   readonly files = new Map<string, Uint8Array>();
   readonly cold;
 
-  constructor(featureLevel: number = FEATURE_LEVEL_MAX) {
-    this.replica = Replica.formed({ featureLevel });
+  constructor(featureLevel: number = FEATURE_LEVEL_MAX, named = USUAL_NAMED) {
+    this.replica = Replica.formed({ featureLevel, named });
     this.cold = this.replica.state.slab.cold;
     this.cold.readNow = (file, offset, into) => {
       into.set(this.files.get(file)!.subarray(offset, offset + into.length));
@@ -260,4 +261,17 @@ test('open collections drop their copies of cold elements once those are many', 
   expect(replies.split(`:${element.length}`)).toHaveLength(11);
   // The second command has used the first one's copy, and the last has not.
   expect(store.cold.reads).toBe(9);
+});
+
+test.each([
+  [64, 10],
+  [128, 5],
+])('with %d MiB of request-memory, two passes over 40 MiB take %d reads', (mib, reads) => {
+  const named = { ...USUAL_NAMED, requestMemoryBytes: mib * 2 ** 20 };
+  const store = new ColdReplica(FEATURE_LEVEL_MAX, named);
+  for (let n = 0; n < 5; n++) reply(store.replica, `SETBIT day${n} ${8 * VALUE_BYTES_MAX - 1} 1`);
+  store.spill();
+  const pass = Array.from({ length: 5 }, (_, n) => `GETBIT day${n} 7`);
+  expect(reply(store.replica, ...pass, ...pass).split(':0')).toHaveLength(11);
+  expect(store.cold.reads).toBe(reads);
 });

@@ -294,7 +294,11 @@ export class Draft {
   endCommand(): void {
     this.#collections?.endCommand();
     this.notifier?.endCommand();
-    if (this.borrowed.bytes > 0) this.borrowed.trim(this.#state!.slab);
+    if (this.borrowed.bytes > 0) this.trimBorrowed();
+  }
+
+  trimBorrowed(): void {
+    this.borrowed.trim(this.store.slab, this.store.settings!.named.requestMemoryBytes);
   }
 
   countLookup(key: DraftKey): void {

@@ -214,7 +214,7 @@ function runOnKey(context: TxContext): boolean {
   const { bytes, keyAt, keyBytes, operation, condition } = command;
   const comparesValue = condition === CONDITION.EQUALS || condition === CONDITION.DIFFERS;
   const isHeadOnly = !comparesValue && NEEDS_NO_VALUE[operation] === 1;
-  if (draft.borrowed.bytes > 0 && !context.progress.isWords) draft.borrowed.trim(draft.store.slab);
+  if (draft.borrowed.bytes > 0 && !context.progress.isWords) draft.trimBorrowed();
   const key = draft.find(bytes, keyAt, keyBytes, draft.database, isHeadOnly);
   if (!holds(context, key)) {
     rows.push(STATUS.CONDITION_FAILED, reportedRevision(draft.store, key, command.second));

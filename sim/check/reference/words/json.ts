@@ -51,6 +51,7 @@ function keySpaceOf(draft: Draft, changes: Changes): KeySpace {
     const cells = {
       value: spanOf(bytesOf(text ?? '')),
       seek: () => text !== null,
+      forgetCell() {},
       setValue: set,
       insert: (_: number, span: Span) => set(span),
     };

@@ -117,14 +117,14 @@ export class Cursor {
     this.headBytes = root === 0 ? CELL_HEAD_BYTES : cellHeadOf(this.order);
   }
 
-  /** Keeps no region alive. */
-  release(): void {
-    this.leaf = NONE;
-    this.forgetCell();
-  }
-
   /** Keeps no copy of a cold blob alive. The next seek loads a cell again. */
   forgetCell(): void {
+    this.release(this.leaf);
+  }
+
+  /** Keeps no region alive, except that of `leaf`. */
+  release(leaf: Uint8Array = NONE): void {
+    this.leaf = leaf;
     this.key.source = NONE;
     this.value.source = NONE;
     this.#other.source = NONE;

@@ -75,8 +75,8 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'first-seeds', seconds: [45, 45], run: `${SEEDS} --seeds 1..4`, list: 'test', tally: simulatorTally },
   { name: 'simulator', seconds: [100, 1700], run: SEEDS, short: '--seeds 5..12', full: '--seeds 5..300', tally: simulatorTally },
   // The recorded seed usually kills, so in the short size a second job would only run a needless one.
-  // In the full size, the two rows above have run the same seeds without a mutant.
-  { name: 'mutants', seconds: [550, 1870], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2 --passing 1..300', tally: mutantsTally },
+  // The two rows above run the passing seeds without a mutant.
+  { name: 'mutants', seconds: [550, 1870], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1 --passing 1..12', full: '--mutants gate --jobs 2 --passing 1..300', tally: mutantsTally },
   // The checks vitest-machines and vitest-long run these scenarios without a mutant.
   { name: 'scenario-mutants', seconds: [510, 510], run: 'node scripts/scenarios/main.ts --only-mutants', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },

@@ -128,18 +128,18 @@ test.each([
     );
     client.fill(names(jobs, 0, 200));
     expect(client.count(cache)).toBeOneOf([50, 51]);
-    const heir = scenario.others(leader)[1]!;
-    scenario.transfer(leader, heir);
-    scenario.until(() => scenario.leader() === heir);
+    const successor = scenario.others(leader)[1]!;
+    scenario.transfer(leader, successor);
+    scenario.until(() => scenario.leader() === successor);
     scenario.converge();
-    const other = connect(heir);
+    const other = connect(successor);
     other.fill([...cache.slice(80), ...names(jobs, 200, 300)]);
     expect(other.count(cache)).toBeOneOf([50, 51]);
     expect(other.count(names(jobs, 0, 300))).toBe(300);
   },
 );
 
-test('a narrower scope evicts nothing for the keys that have left it, and a flush starts anew', () => {
+test('a narrower scope evicts nothing for the keys that have left it, and a flush starts again', () => {
   const { client } = start('maxmemory-policy allkeys-lru cache-size 5000', {}, 1);
   client.fill([...names('c', 0, 20), ...names('d', 0, 29)]);
   client.say('CONFIG SET maxmemory-prefixes c: cache-size 3000');
@@ -248,11 +248,11 @@ test('under LFU, keys that are read at one follower outlive a scan, also under t
   scenario.pass(250);
   client.fill(names('c', 0, 200));
   expect(client.count(warm)).toBe(20);
-  const heir = scenario.others(leader)[1]!;
-  scenario.transfer(leader, heir);
-  scenario.until(() => scenario.leader() === heir);
+  const successor = scenario.others(leader)[1]!;
+  scenario.transfer(leader, successor);
+  scenario.until(() => scenario.leader() === successor);
   scenario.converge();
-  connect(heir).fill(names('c', 200, 350));
+  connect(successor).fill(names('c', 200, 350));
   expect(client.count(warm)).toBe(20);
 });
 

@@ -57,7 +57,7 @@ function countWriters({ count, requester }: Rows, most: number): number {
   return writers;
 }
 
-/** Whether the writes that this turn has added obey rule 2. */
+/** Whether the writes that this turn has added follow rule 2. */
 function mayAllWait({ connections }: ProposalsView, { batch: { writes } }: Group): boolean {
   const { count, requester: requesters } = writes.rows;
   for (let row = writes.keptRows; row < count;) {

@@ -3,7 +3,7 @@
  *
  * 1. The export is a file of its own, which nothing depends on. It is removed at a start, and when
  *    nobody has read it for a while. Its snapshot is pinned as long.
- * 2. It is given up before it takes the disk space that the log and the next snapshot need.
+ * 2. It is abandoned before it takes the disk space that the log and the next snapshot need.
  * 3. If it meets damage, the node takes another snapshot and scrubs the file.
  */
 import { crc32c } from '../../base/crc32c.ts';
@@ -79,7 +79,7 @@ function* keepExported(
 const isCurrent = ({ files, store }: Replica, file: SnapshotFile): boolean =>
   files.files.includes(file) && file.status === 'whole' && !store.slab.cold.isClosing;
 
-/** Returns the export's header, the name of a damaged file, or null if it was given up. */
+/** Returns the export's header, the name of a damaged file, or null if the export was abandoned. */
 function* writeExport(
   node: ValuesView,
   replica: Replica,

@@ -224,7 +224,7 @@ function changeEtcd(pen: Pen): Promise<void> {
   return pen.etcd(path, body);
 }
 
-/** Leaves the records of a switch-over that was given up. */
+/** Leaves the records of a switch-over that was abandoned. */
 async function sealAndReopen(pen: Pen): Promise<void> {
   const { groups } = pen.store.site;
   for (const verb of ['SEAL', 'UNSEAL'])

@@ -24,11 +24,11 @@ const standby = (verb: string, { source, target }: Pair, ...flags: string[]): st
 async function untilCaughtUp(importer: Run, { source, target }: Pair): Promise<void> {
   const hasAll = source.site.mark();
   const isDone = (): boolean => importer.status !== null || hasAll(target.site);
-  // A busy machine may take any time, so only a standby that stands still fails.
+  // A busy machine may take any time, so only a standby that makes no progress fails.
   while (!isDone()) {
     const before = target.site.positions;
     await until(() => isDone() || target.site.positions !== before).catch(() => {
-      assert.fail(`The standby stands still at the positions ${before}:\n${importer.text}`);
+      assert.fail(`The standby is stuck at the positions ${before}:\n${importer.text}`);
     });
   }
 }

@@ -68,7 +68,7 @@ export class ColdValues {
   readNow: ReadNow | null = null;
   /** Called after each read that has waited for a file. */
   onWait: (() => void) | null = null;
-  /** Items that were read ahead of their requests, by `idOfPlace`. Whoever adds one removes it. */
+  /** Items that were read ahead of their requests, by `idOfPlace`. The code that adds an item also removes it. */
   readonly prefetched = new Map<number, Uint8Array>();
   /** Rule 4. */
   wanted: Fetched[] = [];

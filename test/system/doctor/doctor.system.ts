@@ -1,10 +1,20 @@
 /** Causes every finding of `kv doctor` on real machines and nodes, and fails if one is left out. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  globSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe } from 'node:test';
 import { type Code, FINDINGS, type Finding } from '../../../src/cli/doctor/findings.ts';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { TestAuthority, tlsFileFlags } from '../../../src/runtime/testing/certificates.ts';
 import { coverageTest, type Fixture, shared, systemTest } from '../harness/fixture.ts';
 import { LAUNCHER, type Program } from '../harness/node-process.ts';
@@ -278,6 +288,64 @@ async function fullStore(machines: Machines): Promise<void> {
   await machines.end([7], 'SIGKILL');
 }
 
+const memoryInfo = async (link: RespConnection): Promise<string> =>
+  textOf(await link.call('INFO', 'memory'))!;
+
+/** At level 7 no value leaves memory, and indexes have the format that a raise rebuilds. */
+async function crampedUpgrade(machines: Machines): Promise<void> {
+  machines.start(15, ['--feature-level', '7', '--memory-limit', '512MiB', '--quota', '1GiB']);
+  await untilReady([15]);
+  const kv = (...words: string[]) => output([LAUNCHER, ...words, addressOf(15)]);
+  const doctor = [LAUNCHER, 'doctor', addressOf(15)];
+  const link = new RespConnection({ host: hostOf(15), port: 7001 }, { timeoutMs: 60_000 });
+  const limitOf = async (name: string) => {
+    const info = await memoryInfo(link);
+    const [, used, limit] = new RegExp(`apex_limit_${name}:used=(\\d+),limit=(\\d+)`).exec(info)!;
+    return { used: Number(used), ratio: Number(used) / Number(limit) };
+  };
+  for (let n = 0; (await limitOf('memory')).ratio < 0.82; n++)
+    await link.call('SETRANGE', `job:${n}`, '2000000', 'x');
+  await expect(doctor, [
+    ['MEMORY_NEARLY_FULL', 15, /must stay in memory takes 8\d %/],
+    ['LEVEL_LOW', null, /level is 7/],
+  ]);
+
+  await link.call('FLUSHALL');
+  await link.call(...'FT.CREATE texts PREFIX 1 doc: SCHEMA text TEXT'.split(' '));
+  await link.pipeline(
+    Array.from({ length: 3000 }, (_, n) => ['HSET', `doc:${n}`, 'text', `word${n} common`]),
+  );
+  await kv('config', 'set', 'quota', `${Math.round(1.1 * (await limitOf('quota')).used)}`);
+  await kv('config', 'set', 'feature-level', '8');
+  await expect(doctor, [
+    ['REBUILD_WAITS', null, /index texts answers as at feature level 7/],
+    ['QUOTA_NEARLY_FULL', null, /./],
+  ]);
+  link.close();
+  await machines.end([15], 'SIGKILL');
+}
+
+async function damagedValue(machines: Machines): Promise<void> {
+  machines.start(16, ['--store-memory', '1MiB']);
+  await untilReady([16]);
+  const link = new RespConnection({ host: hostOf(16), port: 7001 }, { timeoutMs: 60_000 });
+  const page = 'x'.repeat(10_000);
+  await link.pipeline(Array.from({ length: 400 }, (_, n) => ['SET', `page:${n}`, page]));
+  await eventually(async () => {
+    assert.match(await memoryInfo(link), /apex_cold_values:[234]\d\d\r/);
+  });
+  const [path] = globSync(join(machines.folder, 'machine-16/**/*.values'));
+  const file = openSync(path!, 'r+');
+  writeSync(file, 'damage', 50.5 * page.length);
+  closeSync(file);
+  // If the scrub has passed that place already, its next pass begins a minute later.
+  await eventually(async () => assert.match(await memoryInfo(link), /apex_value_files_damaged:1/));
+  link.close();
+  const doctor = [LAUNCHER, 'doctor', addressOf(16)];
+  await expect(doctor, [['VALUE_FILE_DAMAGED', 16, /1 of its value files/]]);
+  await machines.end([16], 'SIGKILL');
+}
+
 async function crowdedHome(machines: Machines): Promise<void> {
   machines.start(14, [
     '--groups',
@@ -341,7 +409,7 @@ async function misplacedNodes(machines: Machines): Promise<void> {
 }
 
 await enterOwnNetwork();
-const allMachines = shared(async (fixture) => new Machines(fixture, 14));
+const allMachines = shared(async (fixture) => new Machines(fixture, 16));
 
 /** Each test has machines of its own among them. */
 function doctorTest(
@@ -367,6 +435,8 @@ describe('kv doctor', { concurrency: true }, () => {
   doctorTest('upgrade: it finds one that has not ended', halfUpgraded);
   doctorTest('groups: it finds their flaws', poorGroups);
   doctorTest('store: it finds one that fills up', fullStore);
+  doctorTest('memory: it finds a full one, and a rebuild without room', crampedUpgrade);
+  doctorTest('values: it finds a damaged file', damagedValue);
   doctorTest('home: a home group that fills while the others are empty', crowdedHome);
   doctorTest('standby: it finds its flaws', poorStandby);
   doctorTest('flags: it finds misplaced nodes, and one that refuses writes', misplacedNodes);

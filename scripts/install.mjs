@@ -4,7 +4,7 @@
 //
 // This file imports nothing that has to be installed first.
 import './node-version.mjs';
-import { existsSync, mkdirSync, realpathSync, renameSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import { buildDashboardOrWarn } from './dashboard.mjs';
@@ -24,8 +24,17 @@ export function linkLauncher() {
   renameSync(draft, link);
 }
 
+/** The scripts with which users report troubles start a clone's Node as node_modules/.bin/node. */
+function linkNode() {
+  const link = join(root, 'node_modules', '.bin', 'node');
+  mkdirSync(dirname(link), { recursive: true });
+  rmSync(link, { force: true });
+  symlinkSync(process.execPath, link);
+}
+
 if (import.meta.main) {
   linkLauncher();
+  linkNode();
   if (process.env[CALLER_BUILDS] === undefined) {
     await Promise.all([buildNativeOrWarn(), buildDashboardOrWarn()]);
   }

@@ -161,12 +161,14 @@ def test_a_child_that_keeps_the_event_loop_gets_its_own_session(
 def signal_at(point: int, handler: Callable[[], object]) -> Iterator[list[int]]:
     """Runs the handler at one of the places in the client where Python handles signals.
 
-    Those are the start of a function and the return from a built-in one. The list stays empty if
-    there were too few.
+    Those are the start of a function and the return from a built-in one, except the `__enter__` of
+    a `with`. The list stays empty if there were too few.
     """
     points, reached = itertools.count(), []
 
-    def profile(frame: FrameType, event: str, _: object) -> None:
+    def profile(frame: FrameType, event: str, function: object) -> None:
+        if getattr(function, "__name__", None) == "__enter__":
+            return
         ours = frame.f_globals["__name__"].startswith("apex_kv")
         if ours and event in ("call", "c_return") and next(points) == point:
             reached.append(point)

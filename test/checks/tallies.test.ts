@@ -66,7 +66,7 @@ test('a test file that does not load is one failure', () => {
 
 test('the summaries of several builds of the native helper are summed', () => {
   const summary = (failed: number, all: number): string =>
-    `\n${100}% tests passed, ${failed} tests failed out of ${all}\n\nTotal Test time (real) = 1 sec\n`;
+    `\n100% tests passed${failed > 0 ? `, ${failed} tests failed` : ''} out of ${all}\n\nTotal Test time (real) = 1 sec\n`;
   expect(ctestTally(`${summary(0, 7)}${summary(2, 7)}`)).toEqual({ passed: 12, failed: 2 });
   expect(ctestTally('nothing was built')).toEqual({ passed: 0, failed: 0 });
 });

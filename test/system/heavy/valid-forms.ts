@@ -67,6 +67,8 @@ const REFUSALS = [
   /not found$|does not exist$|(already|item) exists$|filter is full$|No such client|no such group|is not a member/,
   /cannot be removed|has the address|is named twice|duplicate parameter|overlaps with/,
   /only a leader|only an importer|has one group|adopts no libraries|^ERR RESTORING /,
+  // A form has no way to spell the bytes of a held pop.
+  /held pop is not valid$/,
   /without MULTI|without any password|in tracking mode|needs RESP3/,
 ];
 

@@ -1,4 +1,4 @@
-/** docs/operate/upgrades.md lists the capabilities of each level. `vitest run -u` on this file rewrites the list. */
+/** docs/internals/formats/levels.md lists the capabilities of each level. `vitest run -u` on this file rewrites the list. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../src/core/capabilities.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const PAGE = join(ROOT, 'docs/operate/upgrades.md');
+const PAGE = join(ROOT, 'docs/internals/formats/levels.md');
 
 /** By level: the first release that has it. The releases before 0.7.0 are named by their commits. */
 const FIRST_IN = ['', 'ed10ee5', 'ed10ee5', '199d320', '9fba6f63', 'f759585b', '2a6426e5', '0.7.0'];

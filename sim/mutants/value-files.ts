@@ -36,8 +36,8 @@ export const VALUE_FILE_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/core/engine/state.ts',
-        find: 'budget.limit = Math.max(1, budget.spent, budget.limit - WAIT_WORK);',
-        replace: 'budget.spent += WAIT_WORK;',
+        find: 'budget.limit = Math.max(1, budget.spent, budget.limit - work);',
+        replace: 'budget.spent += work;',
       },
     ],
   },

@@ -222,6 +222,35 @@ test('the named fields of a large hash are read ahead, and the names of keys nee
   scenario.finish();
 });
 
+test('the elements that a command takes from a list or a stream are read ahead', () => {
+  const backlog = withBacklog(3);
+  const { scenario, redis } = backlog;
+  const entries = upTo(60).map((n) => ['XADD', 'events', `${n + 1}-0`, 'f', jobOf(n)]);
+  addCold(backlog, 60, ...entries);
+  redis.ask('XGROUP CREATE events workers 20');
+  const expectJobs = (command: string, ...jobs: number[]): void => {
+    const [text] = redis.ask(command);
+    for (const job of jobs) expect(text, command).toContain(jobOf(job));
+    scenario.converge();
+    expect(blockingReads(scenario), command).toEqual([0, 0, 0]);
+  };
+  expectJobs('LINDEX queue 30', 30);
+  expectJobs('LRANGE queue 20 22', 20, 21, 22);
+  expectJobs('LPOP queue 2', 0, 1);
+  expectJobs('RPOP queue', JOBS - 1);
+  expectJobs('BLPOP nothing queue 1', 2);
+  expectJobs('LMPOP 1 queue RIGHT COUNT 2', JOBS - 2, JOBS - 3);
+  expectJobs('LMOVE queue active LEFT RIGHT', 3);
+  expectJobs('XRANGE events 5 + COUNT 2', 4, 5);
+  expectJobs('XREVRANGE events 50 - COUNT 2', 49, 48);
+  expectJobs('XREAD COUNT 2 STREAMS events 10-0', 10, 11);
+  expectJobs('XREADGROUP GROUP workers me COUNT 3 STREAMS events >', 20, 21, 22);
+  const invalid = ['LINDEX queue x', 'LPOP queue -1', 'LMPOP 1 queue UP', 'LMOVE queue a UP DOWN'];
+  invalid.push('XRANGE events x y', 'XREAD STREAMS events x', 'XRANGE queue - +', 'LPOP events');
+  for (const text of redis.ask(...invalid)) expect(text).toMatch(/^-/);
+  scenario.finish();
+});
+
 test("a follower reads ahead for the keys in a script's effects, which the script did not name", () => {
   const backlog = withBacklog(3);
   const { scenario, leader, redis } = backlog;

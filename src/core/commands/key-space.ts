@@ -23,7 +23,7 @@ export interface StringKey {
 export interface KeySpace extends RequestMeter {
   /** The group's feature level. A new option or a changed result must depend on it. */
   readonly level: number;
-  /** The key that a word names. Null: it has another type. With `isHeadOnly`, only `bytes` and `range` fetch a cold value. */
+  /** The key that a word names. Null: it has another type. With `isHeadOnly`, only `bytes`, `range` and `edit` fetch a cold value. */
   string(args: Arguments, word: number, isHeadOnly?: boolean): StringKey | null;
   /** A key of any type, only for `replace` and `remove`. */
   anyKey(args: Arguments, word: number): StringKey;

@@ -193,6 +193,12 @@ export interface Portion {
 
 export const portion = (cells: Portion['cells'], cellWork = 0): Portion => ({ cells, cellWork });
 
+/**
+ * Moves over the cells that a command will read of the key in `word`, which holds the type of the row's
+ * group. It is only a hint: the words may be invalid, and cold keys and values look empty.
+ */
+export type CellsAhead = (collection: Collection, args: Arguments, word: number) => void;
+
 /** What WITHCURSOR asks for: the rows of each page, and how long the cursor may go unread. */
 export interface CursorOptions {
   readonly count: number;
@@ -269,6 +275,8 @@ const DEFAULT_TRAITS = {
   cost: 'values' as 'values' | 'cells' | 'copy' | 'documents' | 'page' | 'script',
   /** With `cells`: how many of them it visits. Null: all, or with SHALLOW none. */
   portion: null as Portion | null,
+  /** How a node finds the cold cells that it will read, so that it can fetch them first. */
+  cellsAhead: null as CellsAhead | null,
   /** It is a write that returns the cells that it names and keeps them, so it can return one again and again. */
   echoesCells: false,
   /** With one of these words, the command may visit all groups and pending entries of its streams. */

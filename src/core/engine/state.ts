@@ -291,7 +291,7 @@ interface DurableBatch {
   adopt(state: StoreState, itemsMax: number): void;
 }
 
-/** With the default budget, a turn waits for 128 cold values. */
+/** With the default budget, a turn waits for at most 128 cold values, or 4 MiB of them. */
 const WAIT_WORK = 32 * 1024;
 
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
@@ -352,18 +352,19 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
   };
   state.pages = new Pages(state as StoreState);
   slab.cold.group = config.group;
-  slab.cold.onWait = () => shortenTurn(state as StoreState);
+  slab.cold.onWait = (bytes) => shortenTurn(state as StoreState, WAIT_WORK + bytes);
   renewHooks(state as StoreState);
   return state as StoreState;
 }
 
 /**
  * A wait for the disk is no work, because work is replicated. It lowers the turn's limit instead, so that
- * the store pauses and heartbeats go on. In a script the limit is that script's fuel, and must stay.
+ * the store pauses and heartbeats go on. In a script the limit is that script's fuel, and must stay
+ * until the slice has ended.
  */
-function shortenTurn({ budget, scratch }: StoreState): void {
-  if (scratch.transaction.call.isInScript || budget.isSpent) return;
-  budget.limit = Math.max(1, budget.spent, budget.limit - WAIT_WORK);
+export function shortenTurn({ budget, scratch, slab }: StoreState, work: number): void {
+  if (scratch.transaction.call.isInScript) slab.cold.scriptWaitWork += work;
+  else if (!budget.isSpent) budget.limit = Math.max(1, budget.spent, budget.limit - work);
 }
 
 function newScratch({ findCommand }: EngineConfig, budget: Budget): Scratch {

@@ -1,21 +1,21 @@
 /**
- * Reads the cold values of named keys and of named fields before a request needs them.
+ * Reads the cold values of a request's keys, and of the cells that its words name, before it needs them.
  *
- * It is all a hint, with limits. What it misses, such as an element of a list or a key that a script
- * did not name, the store reads by itself (core/engine/cold/values.ts).
+ * It is all a hint, with limits. What it misses, such as the elements that LREM visits or a key that a
+ * script did not name, the store reads by itself (core/engine/cold/values.ts).
  */
 import { accessOf } from '../../core/access/check.ts';
 import { ACCESS } from '../../core/access/rights.ts';
 import { type CommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { TYPE } from '../../core/commands/collection.ts';
+import type { Collection } from '../../core/commands/collection.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { nameOfType } from '../../core/commands/value-types.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
-import { addFieldBlobs } from '../../core/engine/cold/field-blobs.ts';
+import { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
 import { storedBytesOf } from '../../core/engine/cold/file-format.ts';
 import { idOfPlace } from '../../core/engine/cold/values.ts';
-import { PAGED_KEY_BYTES_MAX } from '../../core/engine/collections/page.ts';
-import { firstRootOfTyped } from '../../core/engine/collections/typed-value.ts';
+import { HAS_FIELD_DEADLINES, TYPED } from '../../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import {
   fileOfStub,
@@ -41,6 +41,13 @@ const BYTES_MAX = 32 * 1024 * 1024;
 const PENDING = new Uint8Array(0);
 /** It holds nothing between calls. */
 const RECORD = newRecordView();
+
+/** A command, and the word of one of its keys. */
+interface Use {
+  readonly command: Command;
+  readonly args: Arguments;
+  readonly word: number;
+}
 
 /** Starts the reads for the requests that it is shown. The store must have no paused job. */
 export class Fetcher implements RequestVisitor {
@@ -83,42 +90,38 @@ export class Fetcher implements RequestVisitor {
       const access = accessOf(command, args);
       if (access === ACCESS.WRITE || (access === ACCESS.READ && isShallow)) return;
     }
-    someKey(command, args, ({ source, at, bytes, count }, word) => {
-      const root = this.#key(database, source, at[word]!, bytes[word]!);
-      if (root !== 0 && command.group === 'hash' && (count > 2 || !isShallow))
-        this.#fields(root, args);
+    someKey(command, args, ({ source, at, bytes }, word) => {
+      const use = command.cellsAhead === null ? null : { command, args, word };
+      this.#key(database, source, at[word]!, bytes[word]!, use);
       return false;
     });
   }
 
-  /** Returns the root of the key's fields if it is a hash in pages, and otherwise 0. */
-  #key(database: number, source: Uint8Array, at: number, bytes: number): number {
+  #key(database: number, source: Uint8Array, at: number, bytes: number, use: Use | null = null) {
     const table = this.#store.tables.find((each) => each.database === database);
-    return table?.locate(source, at, at + bytes) ? this.#record(table.address) : 0;
+    if (!table?.locate(source, at, at + bytes)) return;
+    this.#record(table.address);
+    if (use !== null && RECORD.isTyped) this.#cells(use);
+    RECORD.bytes = PENDING;
   }
 
-  /** It takes each short word for a field. A command without any gets the first fields. */
-  #fields(root: number, { source, at, bytes, count }: Arguments): void {
-    const { pages, tables } = this.#store;
-    const { hash } = tables[0]!;
-    const ids: number[] = [];
-    if (count === 2) addFieldBlobs(ids, pages, root, null);
-    for (let word = 2; word < Math.min(count, READS_MAX); word++) {
-      if (bytes[word]! > PAGED_KEY_BYTES_MAX) continue;
-      hash.hash(source, at[word]!, at[word]! + bytes[word]!);
-      addFieldBlobs(ids, pages, root, hash.high >>> 1);
-    }
-    for (const id of ids) this.#record(pages.addressOf(id));
+  /** Reads the cells of the collection in RECORD that the command needs. */
+  #cells({ command, args, word }: Use): void {
+    const { bytes, valueAt } = RECORD;
+    const hasTrees = (bytes[valueAt + TYPED.TREES]! & ~HAS_FIELD_DEADLINES) !== 0;
+    if (!hasTrees || nameOfType(bytes[valueAt]!) !== command.group) return;
+    const { cellsAhead } = this.#node.values;
+    const ahead = cellsAhead.get(this.#store) ?? new CellsAhead(this.#store);
+    cellsAhead.set(this.#store, ahead);
+    const walk = (collection: Collection) => command.cellsAhead!(collection, args, word);
+    for (const address of ahead.blobsOf(RECORD, walk)) this.#record(address);
   }
 
-  /** Reads the value if the record is a stub, and returns what `#key` does. */
-  #record(address: number): number {
+  /** Decodes the record into RECORD, and reads its value if it is a stub. */
+  #record(address: number): void {
     const { slab } = this.#store;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), RECORD, HEAD_ONLY);
-    const { bytes, valueAt, isTyped, isCold } = RECORD;
-    if (isCold) this.#read(fileOfStub(RECORD), offsetOfStub(RECORD), storedBytesOf(RECORD));
-    RECORD.bytes = PENDING;
-    return isTyped && bytes[valueAt] === TYPE.HASH ? firstRootOfTyped(bytes, valueAt) : 0;
+    if (RECORD.isCold) this.#read(fileOfStub(RECORD), offsetOfStub(RECORD), storedBytesOf(RECORD));
   }
 
   #read(number: number, offset: number, length: number): void {

@@ -1,6 +1,7 @@
 /** The work on the value files of a node. step.ts explains it. */
 import { newCommandView } from '../../core/command.ts';
 import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
+import type { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
 import type { Batch } from '../../core/engine/cold/spill.ts';
 import type { ColdValues, ValueFile } from '../../core/engine/cold/values.ts';
 import type { StoreState } from '../../core/engine/state.ts';
@@ -120,6 +121,7 @@ export class ValueWork {
   /** They read the requests and entries whose keys are prefetched. Routing is using the node's own summary. */
   readonly summary = new Summary();
   readonly head = newCommandView();
+  readonly cellsAhead = new WeakMap<StoreState, CellsAhead>();
   /** The database of the last script. The effects of a script do not name theirs. */
   scriptDatabase = 0;
   /** No list is empty. The limit on a connection's open requests bounds each. */

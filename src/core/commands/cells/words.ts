@@ -205,3 +205,14 @@ export function* removeKeys(cells: Fields, args: Arguments, keys: KeySpace, out:
   }
   out.integer(before - cells.count);
 }
+
+/** A node fetches at most so many cells ahead of a command. */
+export const CELLS_AHEAD_MAX = 128;
+
+/** For a row's `cellsAhead`: moves over the first of these cells, as far as they exist. */
+export function passCells(cells: Cells, { rank, count, isDown }: CellRange): void {
+  const most = Math.min(count, CELLS_AHEAD_MAX);
+  for (let n = 0; n < most; n++) {
+    if (!(n === 0 ? cells.seek(rank) : isDown ? cells.previous() : cells.next())) return;
+  }
+}

@@ -263,15 +263,54 @@ test('open collections drop their copies of cold elements once those are many', 
   expect(store.cold.reads).toBe(9);
 });
 
-test.each([
-  [64, 10],
-  [128, 5],
-])('with %d MiB of request-memory, two passes over 40 MiB take %d reads', (mib, reads) => {
-  const named = { ...USUAL_NAMED, requestMemoryBytes: mib * 2 ** 20 };
+/** Five cold bitmaps of 8 MiB, each with its number in every 9,999th byte. */
+function withBitmaps(requestMib: number) {
+  const named = { ...USUAL_NAMED, requestMemoryBytes: requestMib * 2 ** 20 };
   const store = new ColdReplica(FEATURE_LEVEL_MAX, named);
-  for (let n = 0; n < 5; n++) reply(store.replica, `SETBIT day${n} ${8 * VALUE_BYTES_MAX - 1} 1`);
+  for (let n = 0; n < 5; n++) {
+    const value = `${n}`.padEnd(9_999, '-').repeat(840).slice(0, VALUE_BYTES_MAX);
+    reply(store.replica, ['SET', `day${n}`, value]);
+  }
+  const passOf = (words: string) => many(5, (n) => [words.replace('KEY', `day${n}`)]);
+  return { store, passOf };
+}
+
+test.each([64, 128])('with %d MiB of request-memory, a request reads each bitmap once', (mib) => {
+  const { store, passOf } = withBitmaps(mib);
+  const commands = [
+    'GETBIT KEY 7',
+    'GETRANGE KEY 16380 20000',
+    'GETRANGE KEY -3 -1',
+    'BITCOUNT KEY 9999 9999',
+    'BITPOS KEY 0 8388607',
+    'BITFIELD KEY GET u8 79992 GET u8 99999999',
+    'SETBIT KEY 0 0',
+  ].flatMap(passOf);
+  const hot = reply(store.replica, ...commands);
   store.spill();
-  const pass = Array.from({ length: 5 }, (_, n) => `GETBIT day${n} 7`);
-  expect(reply(store.replica, ...pass, ...pass).split(':0')).toHaveLength(11);
-  expect(store.cold.reads).toBe(reads);
+  let readBytes = 0;
+  store.cold.onWait = (bytes) => {
+    readBytes += bytes;
+  };
+  expect(reply(store.replica, ...commands)).toBe(hot);
+  expect(Math.round(readBytes / VALUE_BYTES_MAX)).toBe(5);
+});
+
+test('a bitmap whose copy was dropped can still be changed', () => {
+  const { store, passOf } = withBitmaps(64);
+  store.spill();
+  reply(store.replica, ...passOf('GETBIT KEY 7'), 'SETBIT day0 7 1');
+  expect(reply(store.replica, 'GETRANGE day0 0 1')).toContain('1-');
+  expect(reply(store.replica, 'GETRANGE day0 9999 10000')).toContain('0-');
+});
+
+test('a block that is damaged after the first reading of its value is not served', () => {
+  const { store, passOf } = withBitmaps(64);
+  store.spill();
+  store.cold.onWait = () => {
+    if (store.cold.blockingReads < 5) return;
+    for (const file of store.files.values()) file.fill(0);
+  };
+  const commands = [...passOf('GETBIT KEY 7'), 'GETBIT day0 7'];
+  expect(() => reply(store.replica, ...commands)).toThrow(DamagedValue);
 });

@@ -16,6 +16,8 @@ import { keyOffsetOf, type Place, storedBytesOf, valueFileName } from './file-fo
 /** Fills `into` from the file at `offset`, and returns when that is done. False: it could not. */
 export type ReadNow = (file: string, offset: number, into: Uint8Array) => boolean;
 
+type Check = (bytes: Uint8Array) => boolean;
+
 export interface ValueFile {
   readonly number: number;
   readonly name: string;
@@ -66,8 +68,10 @@ export class ColdValues {
   readonly files = new Map<number, ValueFile>();
   /** Null: the store has no value files, and refuses a snapshot with stubs. */
   readNow: ReadNow | null = null;
-  /** Called after each read that has waited for a file. */
-  onWait: (() => void) | null = null;
+  /** Called after each read that has waited for a file, with its length. */
+  onWait: ((bytes: number) => void) | null = null;
+  /** The work that the waits of a script's running slice are worth. They shorten the turn after it. */
+  scriptWaitWork = 0;
   /** Items that were read ahead of their requests, by `idOfPlace`. The code that adds an item also removes it. */
   readonly prefetched = new Map<number, Uint8Array>();
   /** Rule 4. */
@@ -132,7 +136,9 @@ export class ColdValues {
   borrow(view: RecordView): void {
     const [number, offset] = [fileOfStub(view), offsetOfStub(view)];
     const early = this.prefetched.size > 0 ? this.prefetched.get(idOfPlace(number, offset)) : null;
-    const bytes = early && holdsValue(early, view) ? early : this.#read(view, number, offset);
+    const isRight = (item: Uint8Array): boolean => holdsValue(item, view);
+    const bytes =
+      early && isRight(early) ? early : this.#read(view, 0, storedBytesOf(view), isRight);
     const keyAt = keyOffsetOf(view);
     // The value's CRC does not cover the key.
     copyBytes(bytes, keyAt, view.bytes, view.keyAt, view.keyBytes);
@@ -143,6 +149,12 @@ export class ColdValues {
     if (this.#wasSeen(number, offset)) this.#want({ file: number, offset, bytes });
   }
 
+  /** Returns `length` bytes of a stub's value from `from` on. The caller must know how to check them. */
+  readPart(stub: RecordView, from: number, length: number, isRight: Check): Uint8Array {
+    this.reads++;
+    return this.#read(stub, keyOffsetOf(stub) + stub.keyBytes + from, length, isRight);
+  }
+
   takeWanted(): Fetched[] {
     const { wanted } = this;
     this.wanted = [];
@@ -150,16 +162,16 @@ export class ColdValues {
     return wanted;
   }
 
-  /** It reads again before it gives up, because a misdirected read is transient. */
-  #read(stub: RecordView, number: number, offset: number): Uint8Array {
-    const file = this.files.get(number)!;
-    const bytes = this.#allocate(storedBytesOf(stub));
+  /** Reads from byte `at` of the stored item. It tries again, because a misdirected read is transient. */
+  #read(stub: RecordView, at: number, length: number, isRight: Check): Uint8Array {
+    const [file, offset] = [this.files.get(fileOfStub(stub))!, offsetOfStub(stub)];
+    const bytes = this.#allocate(length);
     let isRead = false;
     for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
-      isRead = this.readNow!(file.name, offset, bytes);
-      if (!isRead || !holdsValue(bytes, stub)) continue;
+      isRead = this.readNow!(file.name, offset + at, bytes);
+      if (!isRead || !isRight(bytes)) continue;
       this.blockingReads++;
-      this.onWait?.();
+      this.onWait?.(length);
       return bytes;
     }
     throw new DamagedValue(this, file, offset, isRead);

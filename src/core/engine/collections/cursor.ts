@@ -35,6 +35,8 @@ export interface Workspace {
   /** Returns the offset of `length` bytes in `buffer`, which last as long as the request. */
   reserve(length: number): number;
   readonly buffer: Uint8Array;
+  /** If it is set, a cold blob counts as empty, and its address is added here instead of being read. */
+  readonly unread: number[] | null;
 }
 
 /** The work of finding a place in one page. */
@@ -481,6 +483,11 @@ export class Cursor {
 
   /** Commands often come back to the cell that they have just read. That counts as one read. */
   #borrowBlob(part: Part, address: number): void {
+    if (this.space.unread !== null) {
+      this.space.unread.push(address);
+      part.bytes = 0;
+      return;
+    }
     const id = this.space.pages.idAt(address);
     if (this.#borrowed?.id !== id) {
       const record = newRecordView();

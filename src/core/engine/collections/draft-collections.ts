@@ -24,6 +24,7 @@ const OPEN_BYTES = 512;
 export class DraftCollections implements Workspace {
   readonly pages;
   readonly budget;
+  readonly unread = null;
   buffer = new Uint8Array(BUFFER_BYTES);
   #used = 0;
   readonly #state: StoreState;

@@ -12,6 +12,7 @@ import {
   TYPE,
 } from '../../commands/collection.ts';
 import type { DraftKey } from '../transactions/draft-key.ts';
+import type { Workspace } from './cursor.ts';
 import type { DraftCollections } from './draft-collections.ts';
 import { linkRoot, unlinkRoot } from './garbage.ts';
 import { getU48, putU48 } from './page.ts';
@@ -36,6 +37,9 @@ const SMALL_DEADLINES: Limits = { cells: 32, bytes: 768 };
 const SMALL_DEADLINES_AGAIN: Limits = { cells: 8, bytes: 192 };
 const NO_META = new DataView(new ArrayBuffer(0));
 
+export type CollectionSpace = Workspace &
+  Pick<DraftCollections, 'level' | 'times' | 'noteChange' | 'notify' | 'countSequences'>;
+
 export class OpenCollection implements Collection, Owner {
   readonly type: CollectionType;
   readonly cells: Sequence;
@@ -54,9 +58,9 @@ export class OpenCollection implements Collection, Owner {
   #metaBytes: Uint8Array;
   /** What replaces `sequences` and `#metaBytes` while a hash has deadlines, and the other way round. */
   #otherShape: { sequences: readonly Sequence[]; metaBytes: Uint8Array } | null = null;
-  readonly #space: DraftCollections;
+  readonly #space: CollectionSpace;
 
-  constructor(space: DraftCollections, type: CollectionType) {
+  constructor(space: CollectionSpace, type: CollectionType) {
     this.#space = space;
     this.type = type;
     this.sequences = type.orders.map((order) => new Sequence(space, order, this));

@@ -5,6 +5,7 @@ import type { Workspace } from './cursor.ts';
 
 /** For a cursor outside a draft, in ORDER.BYTES. It can change only a tree. */
 export const storedSpace = (state: StoreState): Workspace => ({
+  unread: null,
   pages: state.pages,
   budget: state.budget,
   hash: state.table.hash,

@@ -316,8 +316,10 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   range(key: StringKey, from: number, to: number): Uint8Array {
-    if ((key as DraftKey).isUnread) this.#draft.borrowed.add(this.state.slab, key as DraftKey);
-    return readRange(key as DraftKey, from, to);
+    const draftKey = key as DraftKey;
+    if (!draftKey.isUnread) return readRange(draftKey, from, to);
+    const part = this.#draft.borrowed.rangeOrAdd(this.state.slab, draftKey, from, to);
+    return part ?? readRange(draftKey, from, to);
   }
 
   byteAt(key: StringKey, offset: number): number {
@@ -326,6 +328,7 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   edit(key: StringKey, length: number): void {
+    if ((key as DraftKey).isUnread) this.#draft.borrowed.add(this.state.slab, key as DraftKey);
     beginEdit(this.#draft, key as DraftKey, length, 0);
   }
 

@@ -51,14 +51,18 @@ export function refusesCollection(rows: TxRows, { type, revision }: DraftKey): b
 }
 
 /** As in Redis 7, an end before the start of the value counts as its first byte. */
-function getRange({ command, rows }: TxContext, key: DraftKey): void {
+function getRange({ command, rows, draft }: TxContext, key: DraftKey): void {
   const { number: first, second: last } = command;
   const { valueBytes } = key;
   rows.push(STATUS.VALUE, key.revision);
   if (last < first && first < 0) return;
   const from = Math.max(0, first < 0 ? valueBytes + first : first);
   const through = Math.min(valueBytes - 1, Math.max(0, last < 0 ? valueBytes + last : last));
-  if (from <= through) appendRange(rows, key, from, through - from + 1);
+  if (from > through) return;
+  const { borrowed } = draft;
+  const part = key.isUnread ? borrowed.rangeOrAdd(draft.store.slab, key, from, through + 1) : null;
+  if (part === null) appendRange(rows, key, from, through - from + 1);
+  else rows.append(part, 0, part.length);
 }
 
 function appendRange(rows: TxRows, key: DraftKey, from: number, count: number): void {

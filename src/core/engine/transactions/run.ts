@@ -213,7 +213,8 @@ function runOnKey(context: TxContext): boolean {
   const { command, draft, rows } = context;
   const { bytes, keyAt, keyBytes, operation, condition } = command;
   const comparesValue = condition === CONDITION.EQUALS || condition === CONDITION.DIFFERS;
-  const isHeadOnly = !comparesValue && NEEDS_NO_VALUE[operation] === 1;
+  const isHeadOnly =
+    !comparesValue && (NEEDS_NO_VALUE[operation] === 1 || operation === TX.GET_RANGE);
   if (draft.borrowed.bytes > 0 && !context.progress.isWords) draft.trimBorrowed();
   const key = draft.find(bytes, keyAt, keyBytes, draft.database, isHeadOnly);
   if (!holds(context, key)) {

@@ -17,12 +17,15 @@ import type { RespWriter } from '../../commands/writer.ts';
 import {
   moveEvents,
   moveOne,
+  moving,
   namedSide,
   popEvents,
   popFirstOf,
   popOne,
+  popping,
   SIDES,
   type Side,
+  sourceSide,
 } from '../lists/public.ts';
 import {
   ENDS,
@@ -94,17 +97,17 @@ export const BLOCKING_COMMANDS = [
   ...commands('list', SINCE.blocking, [
     [`BLPOP ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popList('LEFT'),
       'Pops the first element of the first list that has any, or waits for one',
-      { events: emits('l', 'lpop'), side: 'LEFT', popEnd: () => 'LEFT', portion: ONE_CELL }],
+      { events: emits('l', 'lpop'), side: 'LEFT', ...popping(() => 'LEFT', ONE_CELL) }],
     [`BRPOP ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popList('RIGHT'),
       'Pops the last element of the first list that has any, or waits for one',
-      { events: emits('l', 'rpop'), side: 'RIGHT', popEnd: () => 'RIGHT', portion: ONE_CELL }],
+      { events: emits('l', 'rpop'), side: 'RIGHT', ...popping(() => 'RIGHT', ONE_CELL) }],
     [`BLMPOP timeout numkeys ${KEYS} <LEFT | RIGHT> [COUNT count]`, -5, WAITS, AFTER_NUMKEYS,
       popManyFromFirst(SIDES, popFirstOf(2)),
-      'Like LMPOP, but waits for an element', { events: popEvents(2), popEnd: namedSide(2), portion: countOption(1) }],
+      'Like LMPOP, but waits for an element', { events: popEvents(2), ...popping(namedSide(2), countOption(1)) }],
     ['BLMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout', 6, WAITS, TWO_KEYS, blmove,
-      'Like LMOVE, but waits for an element', { events: moveEvents, portion: ONE_CELL, effect: 'moves-element' }],
+      'Like LMOVE, but waits for an element', { events: moveEvents, ...moving(sourceSide) }],
     ['BRPOPLPUSH source destination timeout', 4, WAITS, TWO_KEYS, brpoplpush,
-      'The same as BLMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), portion: ONE_CELL, effect: 'moves-element' }],
+      'The same as BLMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), ...moving(() => 'RIGHT') }],
   ]),
   ...commands('sorted-set', SINCE.blocking, [
     [`BZPOPMIN ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popSorted('MIN'),

@@ -20,6 +20,7 @@ import {
 import { HASH } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { EXPIRY, TX_FLAG } from '../../transaction.ts';
+import { fieldsAhead } from './fields.ts';
 
 const WRONG_NUMFIELDS =
   'ERR numfields should be greater than 0 and match the provided number of fields';
@@ -284,4 +285,4 @@ export const FIELD_EXPIRY_COMMANDS = commands('hash', SINCE.expiringFields, [
     'Returns the values of hash fields, and sets or removes their expiry', { ...WRITING, echoesCells: true }],
   [`HSETEX key [NX | XX] [FNX | FXX] [${TIME} | KEEPTTL] FIELDS numfields field value [field value ...]`,
     -6, GROWS | BLIND, ONE_KEY, hsetex, 'Sets hash fields and their expiry', WRITING],
-]);
+], { cellsAhead: fieldsAhead });

@@ -15,11 +15,13 @@ import { randomCells } from '../../commands/cells/random.ts';
 import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../../commands/cells/scan.ts';
 import {
   CELL_PER_WORD,
+  CELLS_AHEAD_MAX,
   COUNTED_CELLS,
   eachCell,
   KEYS,
   KEYS_AND_VALUES,
   ONE_CELL,
+  passCells,
   removeKeys,
   VALUES,
   writeCells,
@@ -32,6 +34,7 @@ import { LARGE_FIELD, PAIR_BYTES_MAX, refusesPair } from '../../commands/pairs.t
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   BLIND,
+  type CellsAhead,
   commands,
   FREES,
   GROWS,
@@ -45,6 +48,9 @@ import type { RespWriter } from '../../commands/writer.ts';
 
 /** A float may have thousands of digits, and each goes through big integers. */
 const FLOAT_DIGIT_WORK = 8 * WORK.STEP;
+
+/** A longer word is probably a value, and hashing it would be wasted. */
+const NAME_BYTES_MAX = 256;
 
 /** A command that only looks fields up, so it never meets an expired one. */
 const onHash =
@@ -179,6 +185,14 @@ const hincrbyfloat: Run = (args, keys, out) => {
 const writeValue = (out: RespWriter, cells: Cells): void => out.span(cells.value);
 const ADDS = GROWS | SHALLOW;
 
+/** It takes each word for a field. A command without any gets the first fields. */
+export const fieldsAhead: CellsAhead = ({ cells }, args) => {
+  if (args.count === 2) passCells(cells, { rank: 0, count: cells.count });
+  for (let word = 2; word < Math.min(args.count, 2 * CELLS_AHEAD_MAX); word++) {
+    if (args.bytes[word]! <= NAME_BYTES_MAX) cells.find(args.span(word));
+  }
+};
+
 // biome-ignore format: a table
 export const HASH_COMMANDS = commands('hash', SINCE.collections, [
   ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
@@ -195,7 +209,7 @@ export const HASH_COMMANDS = commands('hash', SINCE.collections, [
   ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields of a hash'],
   ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onHash(removeKeys),
     'Deletes fields from a hash', { events: emits('h', 'hdel') }],
-  ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields of a hash'],
+  ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields of a hash', { cellsAhead: null }],
   ['HEXISTS key field', 3, READS | SHALLOW, ONE_KEY, hexists, 'Tells whether a hash has a field'],
   ['HSTRLEN key field', 3, READS | SHALLOW, ONE_KEY, hstrlen, 'Returns the length of the value of a hash field'],
   ['HINCRBY key field increment', 4, ADDS, ONE_KEY, hincrby,
@@ -206,4 +220,4 @@ export const HASH_COMMANDS = commands('hash', SINCE.collections, [
     randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields of a hash', { portion: COUNTED_CELLS }],
   [`HSCAN ${SCAN_SYNTAX} [NOVALUES]`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
     "Returns a page of a hash's fields and values, and the next cursor", { portion: SCANNED_CELLS }],
-]);
+], { cellsAhead: fieldsAhead });

@@ -11,6 +11,7 @@ import {
   NOT_POSITIVE,
   ONE_CELL,
   onKey,
+  passCells,
   RANGE_OF_CELLS,
   rankRange,
   readAtLeast,
@@ -24,11 +25,13 @@ import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   BLIND,
+  type CellsAhead,
   commands,
   FREES,
   GROWS,
   type KeyWords,
   ONE_KEY,
+  type Portion,
   READS,
   type Run,
   SHALLOW,
@@ -284,6 +287,39 @@ export const namedSide =
   (args: Arguments): Side =>
     args.oneOf(numkeys + args.integer(numkeys)! + 1, SIDES)!;
 
+/** The traits of a pop. An invalid side counts as the right one. */
+export const popping = (sideOf: (args: Arguments) => Side, portion: Portion) => ({
+  popEnd: sideOf,
+  portion,
+  cellsAhead: endAhead(sideOf, portion),
+});
+
+const endAhead =
+  (sideOf: (args: Arguments) => Side, portion: Portion): CellsAhead =>
+  ({ cells }, args) => {
+    const isDown = sideOf(args) !== 'LEFT';
+    const count = portion.cells(args, cells.count);
+    passCells(cells, { rank: isDown ? cells.count - 1 : 0, count, isDown });
+  };
+
+/** The traits of a command that moves an element from the list in word 1. */
+export function moving(sideOf: (args: Arguments) => Side) {
+  const sourceAhead = endAhead(sideOf, ONE_CELL);
+  const cellsAhead: CellsAhead = (list, args, word) => {
+    if (word === 1) sourceAhead(list, args, word);
+  };
+  return { portion: ONE_CELL, effect: 'moves-element', cellsAhead } as const;
+}
+
+export const sourceSide = (args: Arguments): Side => args.oneOf(3, SIDES)!;
+
+const indexAhead: CellsAhead = ({ cells }, args) => void seekIndex(cells, args.integer(2) ?? 0);
+
+const rangeAhead: CellsAhead = ({ cells }, args) => {
+  const { from, to } = rankRange(args.integer(2) ?? 0, args.integer(3) ?? 0, cells.count);
+  passCells(cells, { rank: from, count: to - from });
+};
+
 // biome-ignore format: a table
 export const LIST_COMMANDS = commands('list', SINCE.collections, [
   [`LPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', false),
@@ -295,21 +331,21 @@ export const LIST_COMMANDS = commands('list', SINCE.collections, [
   [`RPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', true),
     'Adds elements at the tail of a list that exists', { events: emits('l', 'rpush') }],
   ['LPOP key [count]', -2, FREES, ONE_KEY, pop('LEFT', 'lpop'),
-    'Removes and returns the first elements of a list', { events: emits('l', 'lpop'), popEnd: () => 'LEFT', portion: COUNTED_CELLS }],
+    'Removes and returns the first elements of a list', { events: emits('l', 'lpop'), ...popping(() => 'LEFT', COUNTED_CELLS) }],
   ['RPOP key [count]', -2, FREES, ONE_KEY, pop('RIGHT', 'rpop'),
-    'Removes and returns the last elements of a list', { events: emits('l', 'rpop'), popEnd: () => 'RIGHT', portion: COUNTED_CELLS }],
+    'Removes and returns the last elements of a list', { events: emits('l', 'rpop'), ...popping(() => 'RIGHT', COUNTED_CELLS) }],
   ['LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]', -4, FREES, AFTER_NUMKEYS, popFirstOf(1),
-    'Pops elements from the first list that has any', { events: popEvents(1), popEnd: namedSide(1), portion: countOption(1) }],
+    'Pops elements from the first list that has any', { events: popEvents(1), ...popping(namedSide(1), countOption(1)) }],
   ['LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>', 5, FREES, TWO_KEYS, lmove,
-    'Moves an element from one list to another, and returns it', { events: moveEvents, portion: ONE_CELL, effect: 'moves-element' }],
+    'Moves an element from one list to another, and returns it', { events: moveEvents, ...moving(sourceSide) }],
   ['RPOPLPUSH source destination', 3, FREES, TWO_KEYS, rpoplpush,
-    'The same as LMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), portion: ONE_CELL, effect: 'moves-element' }],
+    'The same as LMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), ...moving(() => 'RIGHT') }],
   ['LLEN key', 2, READS | SHALLOW, ONE_KEY, llen, 'Counts the elements of a list'],
-  ['LINDEX key index', 3, READS, ONE_KEY, lindex, 'Returns the element at an index of a list', { portion: ONE_CELL }],
+  ['LINDEX key index', 3, READS, ONE_KEY, lindex, 'Returns the element at an index of a list', { portion: ONE_CELL, cellsAhead: indexAhead }],
   ['LSET key index element', 4, ADDS, ONE_KEY, lset,
-    'Replaces the element at an index of a list', { events: emits('l', 'lset') }],
+    'Replaces the element at an index of a list', { events: emits('l', 'lset'), cellsAhead: indexAhead }],
   ['LRANGE key start stop', 4, READS, ONE_KEY, withRange(false),
-    'Returns a range of elements from a list', { portion: RANGE_OF_CELLS }],
+    'Returns a range of elements from a list', { portion: RANGE_OF_CELLS, cellsAhead: rangeAhead }],
   ['LTRIM key start stop', 4, FREES | SHALLOW | BLIND, ONE_KEY, withRange(true),
     'Trims a list to a range of its elements', { events: emits('l', 'ltrim') }],
   ['LINSERT key <BEFORE | AFTER> pivot element', 5, GROWS, ONE_KEY, linsert,

@@ -2,10 +2,13 @@
 export {
   moveEvents,
   moveOne,
+  moving,
   namedSide,
   popEvents,
   popFirstOf,
   popOne,
+  popping,
   SIDES,
   type Side,
+  sourceSide,
 } from './elements.ts';

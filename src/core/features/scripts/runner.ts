@@ -34,7 +34,7 @@ import type { RespWriter } from '../../commands/writer.ts';
 import { tableOf } from '../../engine/databases.ts';
 import { renewHooks } from '../../engine/hooks.ts';
 import { countedBytes } from '../../engine/quota/margins.ts';
-import type { StoreState } from '../../engine/state.ts';
+import { type StoreState, shortenTurn } from '../../engine/state.ts';
 import { storeOf } from '../../engine/transactions/call.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
@@ -272,6 +272,13 @@ export class ScriptRunner {
     else this.#record(effects!, out);
     budget.spent += spent;
     budget.limit = limit;
+    if (this.#state.slab.cold.scriptWaitWork > 0) this.#countWaits();
+  }
+
+  #countWaits(): void {
+    const { cold } = this.#state.slab;
+    shortenTurn(this.#state, cold.scriptWaitWork);
+    cold.scriptWaitWork = 0;
   }
 
   #record(effects: EntryEffects, out: RespWriter): void {
@@ -321,6 +328,7 @@ export class ScriptRunner {
       work += budget.spent;
       budget.spent += spent;
       budget.limit = limit;
+      this.#countWaits();
       this.#services.ran(list.args, work, !progress.isRead, true);
     }
     if (this.#context.progress.stop !== RUN.DONE) runaways.add(this.#name);

@@ -3,7 +3,7 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { countOption, onKey } from '../../commands/cells/words.ts';
+import { countOption, onKey, passCells } from '../../commands/cells/words.ts';
 import {
   CELL_PART_BYTES_MAX,
   type Collection,
@@ -15,6 +15,7 @@ import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   BLIND,
+  type CellsAhead,
   CHANGES,
   commands,
   FREES,
@@ -233,6 +234,17 @@ const range =
     return writeEntries(stream.cells, { rank: isDown ? to - 1 : from, count, isDown }, keys, out);
   };
 
+const rangeAhead =
+  (isDown: boolean): CellsAhead =>
+  ({ cells }, args) => {
+    const start = readEnd(args, isDown ? 3 : 2, 'start');
+    const end = readEnd(args, isDown ? 2 : 3, 'end');
+    if (typeof start === 'string' || typeof end === 'string') return;
+    const [from, to] = [rankOf(cells, start), rankOf(cells, end + 1n)];
+    const count = ALL_OR_COUNT.cells(args, to - from);
+    passCells(cells, { rank: isDown ? to - 1 : from, count, isDown });
+  };
+
 /** The first word from `first` on that is no id, or `end`. */
 export function* endOfIds(args: Arguments, first: number, keys: KeySpace, end = args.count) {
   let word = first;
@@ -319,9 +331,9 @@ export const ENTRY_COMMANDS = commands('stream', SINCE.collections, [
     'Removes entries from a stream', { events: emits('t', 'xdel') }],
   ['XLEN key', 2, READS | SHALLOW, ONE_KEY, xlen, 'Counts the entries of a stream'],
   ['XRANGE key start end [COUNT count]', -4, READS, ONE_KEY, range(false),
-    "Returns a stream's entries between two ids", { portion: ALL_OR_COUNT }],
+    "Returns a stream's entries between two ids", { portion: ALL_OR_COUNT, cellsAhead: rangeAhead(false) }],
   ['XREVRANGE key end start [COUNT count]', -4, READS, ONE_KEY, range(true),
-    "Returns a stream's entries between two ids, the newest first", { portion: ALL_OR_COUNT }],
+    "Returns a stream's entries between two ids, the newest first", { portion: ALL_OR_COUNT, cellsAhead: rangeAhead(true) }],
   ['XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]', -3, CHANGES | SHALLOW | BLIND,
     ONE_KEY, xsetid, 'Sets the last id and the counters of a stream', { events: emits('t', 'xsetid') }],
 ]);

@@ -5,13 +5,14 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { costly } from '../../commands/cells/words.ts';
+import { costly, passCells } from '../../commands/cells/words.ts';
 import type { Cells, Collection } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
+  type CellsAhead,
   COMMAND,
   commands,
   FREES,
@@ -364,14 +365,33 @@ const portionOf = (isGroup: boolean) =>
     return typeof request === 'string' ? 0 : atMost(count, request.count);
   });
 
+/** It covers the entries after an id, and the new ones of a group. */
+const entriesAhead =
+  (isGroup: boolean): CellsAhead =>
+  (stream, args, word) => {
+    const request = readRequest(args, isGroup);
+    if (typeof request === 'string') return;
+    const text = idText(args, word + request.keys);
+    const group = isGroup && text === '>' ? Group.find(stream, args.span(request.group)) : null;
+    const after = isGroup ? (group?.lastId ?? null) : parseId(text, 0n);
+    if (after === null) return;
+    const { cells } = stream;
+    // A group's progress depends on the first entry.
+    if (isGroup) cells.seek(0);
+    passCells(cells, {
+      rank: rankOf(cells, after + 1n),
+      count: atMost(cells.count, request.count),
+    });
+  };
+
 const LIMITS = '[COUNT count] [BLOCK milliseconds]';
 const STREAMS = 'STREAMS key [key ...] id [id ...]';
 
 // biome-ignore format: a table
 export const READING_COMMANDS = commands('stream', SINCE.collections, [
   [`XREAD ${LIMITS} ${STREAMS}`, -4, READS | COMMAND.BLOCKS, afterStreams(1), read(false),
-    'Returns the entries after an id, from several streams', { portion: portionOf(false), beforeRedis8: withoutClaim(1) }],
+    'Returns the entries after an id, from several streams', { portion: portionOf(false), cellsAhead: entriesAhead(false), beforeRedis8: withoutClaim(1) }],
   [`XREADGROUP GROUP group consumer ${LIMITS} [CLAIM min-idle-time] [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),
     'Delivers new entries to a consumer, or its pending ones again',
-    { events: NO_EVENTS, portion: costly(portionOf(true)), visitsPendingWith: ['CLAIM'], beforeRedis8: withoutClaim(4) }],
+    { events: NO_EVENTS, portion: costly(portionOf(true)), cellsAhead: entriesAhead(true), visitsPendingWith: ['CLAIM'], beforeRedis8: withoutClaim(4) }],
 ]);

@@ -129,7 +129,7 @@ const bitfield =
     if (writes.length > 0 && !mayWrite) {
       return out.error('ERR BITFIELD_RO only supports the GET subcommand');
     }
-    const key = keys.string(args, 1);
+    const key = keys.string(args, 1, true);
     if (key === null) return out.error(WRONG_TYPE_TEXT);
     const length = lengthFor(writes);
     if (length > VALUE_BYTES_MAX) return out.error(TOO_LONG);

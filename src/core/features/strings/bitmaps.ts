@@ -33,7 +33,7 @@ export const isOffset = (offset: number | null): offset is number =>
 const getbit: Run = (args, keys, out) => {
   const offset = args.integer(2);
   if (!isOffset(offset)) return out.error(BAD_OFFSET);
-  const key = keys.string(args, 1);
+  const key = keys.string(args, 1, true);
   if (key === null) return out.error(WRONG_TYPE_TEXT);
   const at = offset >>> 3;
   out.integer(bitAt(keys.range(key, at, at + 1), offset & 7));
@@ -44,7 +44,7 @@ const setbit: Run = (args, keys, out) => {
   const bit = args.integer(3);
   if (!isOffset(offset)) return out.error(BAD_OFFSET);
   if (bit !== 0 && bit !== 1) return out.error('ERR bit is not an integer or out of range');
-  const key = keys.string(args, 1);
+  const key = keys.string(args, 1, true);
   if (key === null) return out.error(WRONG_TYPE_TEXT);
   const at = offset >>> 3;
   if (at >= VALUE_BYTES_MAX) return out.error(TOO_LONG);
@@ -82,7 +82,7 @@ const bytesOfBits = (keys: KeySpace, key: StringKey, from: number, to: number): 
   keys.range(key, from >>> 3, (to + 7) >>> 3);
 
 const bitcount: Run = (args, keys, out) => {
-  const key = keys.string(args, 1);
+  const key = keys.string(args, 1, true);
   if (key === null) return out.error(WRONG_TYPE_TEXT);
   if (!key.exists) return out.integer(0);
   if (args.count === 3 || args.count > 5) return out.error(SYNTAX_ERROR_TEXT);
@@ -102,7 +102,7 @@ const bitpos: Run = (args, keys, out) => {
   const bit = args.integer(2);
   if (bit === null) return out.error(NOT_AN_INTEGER_TEXT);
   if (bit !== 0 && bit !== 1) return out.error('ERR The bit argument must be 1 or 0.');
-  const key = keys.string(args, 1);
+  const key = keys.string(args, 1, true);
   if (key === null) return out.error(WRONG_TYPE_TEXT);
   if (!key.exists) return out.integer(bit === 1 ? -1 : 0);
   if (args.count > 6) return out.error(SYNTAX_ERROR_TEXT);

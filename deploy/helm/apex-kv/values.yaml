@@ -16,10 +16,11 @@ imagePullSecrets: []
 
 # The number of nodes, from 3 to 32. Lowering it removes members and deletes their volume claims.
 replicas: 3
-# The most that each group stores, in MiB or GiB.
-quota: 1GiB
+# The most that each group stores, such as 20GiB. Without it, a new cluster takes its quota from the
+# size of its volumes, and a running one keeps its quota.
+quota: ""
 # The memory of each pod, such as 2GiB. Values that do not fit move to its volume. Without it, a pod
-# gets enough to keep its quotas in memory, up to 16 GiB for each group.
+# gets enough to keep `quota` in memory for each group: 1 GiB if that is empty, and at most 16 GiB.
 memory: ""
 # The number of Raft groups. It is fixed when the cluster forms, and so are the settings
 # `spread-prefixes` and `tag-patterns` below, which keep keys together.

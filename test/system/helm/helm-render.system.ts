@@ -68,7 +68,6 @@ test('rendering twice gives the same objects, and none is a secret', () => {
 
 test('the plain manifests describe the same nodes, monitor and archive', () => {
   const differing = ['env', 'envFrom', 'sources', 'rollingUpdate', 'apiVersion', 'kind'];
-  // The manifests set no quota, from which the chart would derive the memory.
   const sized = render({ memory: '3GiB' });
   for (const { kind, metadata, spec } of plain('apex-kv')) {
     const wanted = kind === 'Service' && !spec.clusterIP ? { ...spec, type: 'ClusterIP' } : spec;
@@ -92,7 +91,7 @@ test('by default the nodes have the variables of the closed manifest', () => {
         valueFrom ?? expand(value, { NAMESPACE: 'default' }),
       ]),
     );
-  assert.deepEqual(without(variablesOf(usual), 'APEX_QUOTA', 'APEX_GROUPS'), {
+  assert.deepEqual(without(variablesOf(usual), 'APEX_GROUPS'), {
     ...without(variablesOf(plain('apex-kv')), 'NAMESPACE'),
     ...plain('closed/settings')[0].data,
   });
@@ -130,6 +129,15 @@ test('memory is given or holds the quota, and a given field replaces only itself
   });
 });
 
+test('without a quota the nodes take it from their volumes, and no upgrade changes it', () => {
+  const given = render({ quota: '1GiB' });
+  assert.deepEqual(valuesFrom(planOf(given).settings), { groups: 1, quota: 1024 * MIB });
+  assert.deepEqual(valuesFrom(planOf(usual).settings), { groups: 1 });
+  const { requests, limits } = containerOf(find(usual, 'StatefulSet')).resources;
+  assert.deepEqual(limits, containerOf(find(given, 'StatefulSet')).resources.limits);
+  assert.equal(requests.memory, limits.memory);
+});
+
 test('replicas and settings reach the Jobs, and change no pod', () => {
   const settings = { maxmemory: 500_000_000, 'read-leases': true, 'maxmemory-prefixes': ['$$'] };
   const all = render({ replicas: 32, settings });
@@ -140,7 +148,6 @@ test('replicas and settings reach the Jobs, and change no pod', () => {
   assert.equal(planOf(all).replicas, 32);
   assert.deepEqual(valuesFrom(planOf(all).settings), {
     groups: 1,
-    quota: 1024 * MIB,
     maxmemory: 500_000_000,
     readLeases: 'on',
     maxmemoryPrefixes: ['$$'],

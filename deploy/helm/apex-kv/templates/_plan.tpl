@@ -20,7 +20,9 @@ users: [
   {{- if .Values.monitoring.podMonitor }}{ name: prometheus, secret: {{ $name }}-prometheus, mayBackUp: false },{{ end }}
   {{- if .Values.backup.enabled }}{ name: backup, secret: {{ $name }}-backup, mayBackUp: true }{{ end }}]
 settings:
-  quota: {{ include "apex-kv.mib" .Values.quota }}MiB
+  {{- with .Values.quota }}
+  quota: {{ include "apex-kv.mib" . }}MiB
+  {{- end }}
   groups: {{ quote .Values.groups }}
   {{- range $setting, $value := .Values.settings }}
   {{ $setting }}: {{ include "apex-kv.setting" $value | quote }}

@@ -6,13 +6,15 @@
 {{/*
 Takes a list of the root and the values that replace the result. Without `memory`, the pods get enough to
 keep their quotas in memory, and the limit adds room for a large request. That counts all groups, so that
-three pods can take them over when the cluster shrinks.
+three pods can take them over when the cluster shrinks. Without a quota, they get that limit for 1 GiB in each
+group. They request all of it, because a backlog fills it.
 */}}
 {{- define "apex-kv.resources" -}}
 {{- $values := (first .).Values -}}
-{{- $data := mul (min 16384 (include "apex-kv.mib" $values.quota)) $values.groups -}}
+{{- $data := mul (min 16384 (include "apex-kv.mib" ($values.quota | default "1Gi"))) $values.groups -}}
 {{- $rule := add $data (div (add $data 3) 4) 512 -}}
 {{- $limit := add $rule 1536 -}}
+{{- if not $values.quota }}{{ $rule = $limit }}{{ end -}}
 {{- with $values.memory -}}
 {{- $rule = include "apex-kv.mib" . | atoi -}}
 {{- $limit = $rule -}}

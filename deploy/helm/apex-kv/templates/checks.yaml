@@ -9,7 +9,8 @@
 {{- fail "Set quota and groups at the top of the values, because the chart checks the volumes against them." }}
 {{- end }}
 
-{{- $quota := include "apex-kv.mib" .Values.quota | atoi }}
+{{- /* A cluster without a quota takes at least 1 GiB, which its groups divide. */}}
+{{- $quota := .Values.quota | default (printf "%dMi" (div 1024 .Values.groups)) | include "apex-kv.mib" | atoi }}
 {{- if gt $quota 1048576 }}
 {{- fail "The quota of a group is at most 1TiB. Use several groups for more data." }}
 {{- end }}

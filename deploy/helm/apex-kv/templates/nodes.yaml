@@ -83,7 +83,9 @@ spec:
               value: {{ $name }}-$(APEX_ID).{{ include "apex-kv.domain" . }}
             - name: APEX_PEERS
               value: {{ join "," $peers }}
-            - { name: APEX_QUOTA, value: {{ include "apex-kv.mib" .Values.quota }}MiB }
+            {{- with .Values.quota }}
+            - { name: APEX_QUOTA, value: {{ include "apex-kv.mib" . }}MiB }
+            {{- end }}
             - { name: APEX_GROUPS, value: {{ quote .Values.groups }} }
             {{- with get (.Values.settings | default dict) "tag-patterns" }}
             - { name: APEX_TAG_PATTERNS, value: {{ include "apex-kv.setting" . | quote }} }

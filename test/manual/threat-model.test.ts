@@ -1,4 +1,4 @@
-/** threat-model.tsv names a test for each threat in docs/reference/security.md. */
+/** threat-model.tsv names a test for each threat in docs/internals/threats.md. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
@@ -12,8 +12,8 @@ const rows = read('test/manual/threat-model.tsv')
 
 /** In the manual, an empty first cell repeats the one above it. */
 function threatsOfManual(): string[] {
-  const section = read('docs/reference/security.md').split('\n## Threat model\n')[1]!;
-  const lines = section.split('\n').filter((line) => line.startsWith('|'));
+  const page = read('docs/internals/threats.md');
+  const lines = page.split('\n').filter((line) => line.startsWith('|'));
   let attacker = '';
   return lines.slice(2).map((line) => {
     const [, who, triesTo] = line.split('|').map((cell) => cell.trim());

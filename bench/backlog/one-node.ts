@@ -1,5 +1,6 @@
 /** One node takes many times its memory, is killed, and must return every value from its disk. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../test/system/harness/cluster.ts';
 import { callAt, type Nodes } from '../driver/contestant.ts';
 import { cpuMicrosOf, writtenBytesOf } from '../driver/processes.ts';
 import { type Add, MIB, secondsOf } from './figures.ts';
@@ -54,13 +55,20 @@ async function writeKillRead(server: Nodes, data: Data, plan: OneNodePlan, add: 
 
   await cluster.end(1, 'SIGKILL');
   await dropCachedPages(filesOf(server));
+  let refusals = 0;
   const seconds = await secondsOf(async () => {
     cluster.start(1);
     await cluster.untilReady([1], READY_WITHIN_MS);
-    const count = Number(await callAt(server, ...data.counting));
+    let count = -1;
+    await until('the node serves', READY_WITHIN_MS, async () => {
+      count = await callAt(server, ...data.counting).then(Number, () => -1);
+      if (count < 0) refusals++;
+      return count >= 0;
+    });
     if (count !== data.count) throw new Error(`the node has ${count} of ${data.count} values`);
   });
   add('seconds from kill -9 to serving', seconds, { most: START_SECONDS_MAX });
+  add('requests refused although the node was ready', refusals, { most: 0 });
   await server.findLeader();
   const startSeconds = cpuSeconds();
   add('CPU seconds to start', startSeconds);

@@ -294,6 +294,12 @@ test('a node is not ready until it has caught up, or when it lags for too long',
     return checksOf(node, around).find(({ name }) => name === 'apply')?.isGood;
   };
   expect([appliesAsLeader(7), appliesAsLeader(9)]).toEqual([true, false]);
+  const appliesBeforeCommit = (entryBytes: number): boolean | undefined => {
+    const entries = [new Uint8Array(entryBytes), new Uint8Array(64)];
+    Object.assign(raft, { log: { baseIndex: 7, unloadedIndex: 7, entries }, commitIndex: 7 });
+    return checksOf(node, around).find(({ name }) => name === 'apply')?.isGood;
+  };
+  expect([appliesBeforeCommit(1000), appliesBeforeCommit(2 ** 21)]).toEqual([true, false]);
 });
 
 test('a node without space for its log is not ready; one that is low on space warns', () => {

@@ -8,6 +8,7 @@ import { type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
+import { bytesBetween } from '../../core/raft/log.ts';
 import { hasQuorum, majorityOf } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type RaftState } from '../../core/raft/state.ts';
 import { isLive } from '../../core/swim/state.ts';
@@ -26,6 +27,8 @@ import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
 
 /** Committed entries that a ready store may still have to apply. */
 const APPLY_LAG_MAX = 10_000;
+/** The entries of earlier terms that a ready leader may still have to apply. */
+const REPLAY_BYTES_MAX = 1024 * 1024;
 /** A non-member's announcement is stale after this many announcement intervals. */
 const STALE_ANNOUNCEMENTS = 10;
 /** A node is not ready after this many election timeouts without its leader or a quorum. */
@@ -312,7 +315,11 @@ function applied(node: HealthFacts, { now, lastAppliedAt }: Surroundings): Verdi
     isLate ||= rebuild?.isCatchUp === true;
     lag = Math.max(lag, raft.commitIndex - store.appliedIndex);
     // A leader that still replays its log serves nothing, however few entries are left.
-    isLate ||= store.appliedIndex < Math.min(raft.leading?.noopIndex ?? 0, raft.commitIndex);
+    const noopIndex = raft.leading?.noopIndex ?? store.appliedIndex;
+    isLate ||= store.appliedIndex < Math.min(noopIndex, raft.commitIndex);
+    // Until its first entry is committed, its commit index does not show how much it must replay.
+    if (store.appliedIndex < noopIndex)
+      isLate ||= bytesBetween(raft.log, store.appliedIndex, noopIndex) > REPLAY_BYTES_MAX;
     const { index, since } = freshness.goal;
     if (raft.leading !== null || index <= store.appliedIndex) continue;
     lag = Math.max(lag, index - store.appliedIndex);

@@ -3,7 +3,7 @@
  * for a number; scripts/lint/feature-levels.grit rejects that.
  *
  * A released level never changes. A change to what apply does, or to a format, gets a new row with
- * FEATURE_LEVEL_MAX's number. Each row's comment is its text in docs/operate/upgrades.md, which
+ * FEATURE_LEVEL_MAX's number. Each row's comment is its text in docs/internals/formats/levels.md, which
  * `vitest run test/manual/feature-levels -u` writes.
  */
 

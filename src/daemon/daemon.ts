@@ -263,8 +263,11 @@ export class Daemon {
       linksDown: () => this.#linksDown(),
       elected: (election) => this.#operator.elected(election),
     });
+    const collector = openCollector(options.disk.addon);
     this.#buffers =
-      options.ownsProcess === true ? new BufferScavenger(openBufferHeap(options.disk.addon)) : null;
+      options.ownsProcess === true
+        ? new BufferScavenger(openBufferHeap(options.disk.addon, collector, limitBytes))
+        : null;
     this.#loop.drive({
       driver,
       output: this.net.output,
@@ -273,7 +276,6 @@ export class Daemon {
     });
     this.#operator = this.#openHttp();
     this.#disk.onSynced = this.#operator.synced;
-    const collector = openCollector(options.disk.addon);
     this.#warmUp = options.warmsUp === true ? this.#openWarmUp(collector) : null;
     this.#stopReleasing = releaseFreedMemory({
       slabs: () => storesOf(node.state).map(({ slab }) => slab),

@@ -5,10 +5,11 @@ import { quotaForDisk } from '../../../src/core/default-quota.ts';
 import { hasSearchWork } from '../../../src/core/features/search/index/background.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { lacksMemory, MEMORY } from '../../../src/node/storage/memory-room.ts';
+import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
-import { type Knobs, startScenario, startThree } from '../directed.ts';
-import type { ScriptedRedisClient } from '../redis-client.ts';
+import { type Knobs, startScenario, startSettled, startThree } from '../directed.ts';
+import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
 const [MIB, GIB] = [2 ** 20, 2 ** 30];
@@ -79,6 +80,37 @@ describe.each([7, 8])('at feature level %d', (featureLevel) => {
     expect(client.ask('SET new v')).toEqual([OK]);
     scenario.finish();
   });
+});
+
+test('large values that are about to leave memory do not make a node full', () => {
+  const scenario = startSettled(1, { fullMemoryBytes: FULL_BYTES });
+  const client = new ScriptedRedisClient(scenario, 1);
+  const padding = (key: string) => ['SETRANGE', key, `${FULL_BYTES / 4}`, 'v'];
+  const levels = new Set<number>();
+  for (let n = 0; n < 3; n++) {
+    const keys = keysOf(n).slice(0, 5);
+    expect(client.ask('MULTI', ...keys.map(padding), 'EXEC').at(-1)).toMatch(/^\*5/);
+    scenario.stallDisk(1, 300);
+    scenario.until(() => {
+      levels.add(scenario.state(1).space.memory.level);
+      return memoryUseOf(scenario.state(1)).coldValues > 5 * n + 2;
+    });
+  }
+  expect(Math.max(...levels)).toBe(MEMORY.SHORT);
+  scenario.finish();
+});
+
+test('a group of small keys above the budget does not keep the values of another in memory', () => {
+  const scenario = startSettled(1, { storeMemoryBytesMax: MIB / 2, settings: { groupCount: 4 } });
+  const client = new ScriptedRedisClient(scenario, 1);
+  for (let batch = 0; batch < 100; batch++) {
+    client.ask(['MSET', ...keysOf(batch).flatMap((key) => [`{small}${key}`, VALUE])]);
+  }
+  scenario.pass(500);
+  for (const key of keysOf(0)) client.ask(['SET', `{queue}${key}`, VALUE.repeat(5)]);
+  scenario.pass(2_000);
+  expect(memoryUseOf(scenario.state(1)).coldValues).toBe(50);
+  scenario.finish();
 });
 
 test('a worker records the job that it has popped, but a producer is refused', () => {

@@ -11,6 +11,8 @@
  * 4. A node tells all members its level, so a new leader knows it at once. A report expires within seconds.
  * 5. If the machine or the container runs out of memory first, the node is full a little above what it
  *    has at that moment. That size then stays, because freed memory does not return to the kernel at once.
+ * 6. Large values can arrive faster than they leave. While enough of them can still leave, the stores may
+ *    also use the memory of one request before the node is full.
  */
 
 import { type Millis, millis } from '../../base/units.ts';
@@ -56,6 +58,8 @@ export class MemoryRoom {
   budgetBytes: number;
   /** The size at which the node is overfull. A hash table grows in steps, so the margin starts after the step. */
   overfullBytes = 0;
+  /** Moving values to the disk can still bring the stores down to their budget (rule 6). */
+  canShrink = false;
   reportAt = millis(0);
   /** The valid reports of other members, by their node ids. */
   readonly reports = new Map<number, HeardReport>();
@@ -84,7 +88,7 @@ export function watchMemory(node: StorageView): void {
   memory.budgetBytes = Math.max(0, Math.min(config.storeMemoryBytesMax, budgetBytes));
   const before = memory.level;
   if (before < MEMORY.FULL) memory.overfullBytes = memory.usedBytes + marginBytes;
-  memory.level = levelOf(memory, marginBytes);
+  memory.level = levelOf(memory, marginBytes, memory.canShrink ? config.requestMemoryBytes : 0);
   memory.worstLevel = memory.level;
   for (const [id, { until, level }] of memory.reports) {
     if (now >= until) memory.reports.delete(id);
@@ -109,8 +113,10 @@ function followMachine({ config, ports, space: { memory } }: StorageView): numbe
   return Math.min(memory.fullBytes, share * requestMemoryBytes) / MARGIN_SHARE;
 }
 
-function levelOf({ usedBytes, fullBytes, overfullBytes }: MemoryRoom, marginBytes: number): number {
-  if (usedBytes > fullBytes) return usedBytes > overfullBytes ? MEMORY.OVERFULL : MEMORY.FULL;
+function levelOf(memory: MemoryRoom, marginBytes: number, lentBytes: number): number {
+  const { usedBytes, fullBytes, overfullBytes } = memory;
+  if (usedBytes > fullBytes + lentBytes)
+    return usedBytes > overfullBytes ? MEMORY.OVERFULL : MEMORY.FULL;
   return usedBytes > fullBytes - 2 * marginBytes ? MEMORY.SHORT : MEMORY.AMPLE;
 }
 

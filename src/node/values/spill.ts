@@ -17,7 +17,7 @@ import type { Replica, Steps } from './state.ts';
 import { startTask } from './tasks.ts';
 import type { ValuesView } from './view.ts';
 
-/** The batches of a node that may be under way at once. */
+/** The batches of a node that may be under way at once. Those with large values count by their size. */
 const BATCHES_MAX = 4;
 /** One turn visits or adopts so many times `reclaimRecords`. */
 const SLICE_FACTOR = 64;
@@ -30,8 +30,10 @@ export const hasRoomForValues = ({ values, now, ports, config }: ValuesView): bo
   now >= values.retryAt && ports.disk.freeBytes() >= config.diskReserveBytes;
 
 /** Whether the replica can fill and seal a batch now. */
-export const mayWrite = ({ values }: ValuesView, replica: Replica): boolean =>
-  values.batches < BATCHES_MAX && (replica.isCreated || replica.sealed.size === 0);
+export const mayWrite = ({ values, config }: ValuesView, replica: Replica): boolean =>
+  values.batches < BATCHES_MAX &&
+  values.leavingBytes < BATCHES_MAX * config.valueBatchBytes &&
+  (replica.isCreated || replica.sealed.size === 0);
 
 /** The replica's open batch. It opens one if there is none. */
 export function openBatch({ config }: ValuesView, replica: Replica, bytesExpected: number): Batch {

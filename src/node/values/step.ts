@@ -42,6 +42,7 @@ export function moveValues(node: ValuesView): void {
   if (values.tasks.length > 0) resumeTasks(node, isSlice);
   values.isUrgent = false;
   values.isBehind = false;
+  node.space.memory.canShrink = false;
   values.isActive =
     isInUse(node) ||
     values.tasks.length + values.heldLoads.length + values.held.size + values.prefetchedBytes > 0;
@@ -82,17 +83,15 @@ function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
     overBytes > Math.min(BEHIND_BATCHES * config.valueBatchBytes, budgetOf(node) / 4);
   const canLeave = node.ports.values != null && hasRoomForValues(node);
   const excessBytes = overBytes - values.leavingBytes;
-  const largest = replicas
-    .filter((replica) => mayGather(node, replica))
-    .sort((left, right) => right.store.slab.heldBytes - left.store.slab.heldBytes)[0];
-  if (excessBytes > 0 && canLeave && largest !== undefined) {
-    values.isUrgent = spillSome(node, largest, excessBytes);
+  const [giver] = replicas.filter((replica) => mayGather(node, replica)).sort(inOrderOfGiving);
+  if (excessBytes > 0 && canLeave && giver !== undefined) {
+    values.isUrgent = spillSome(node, giver, excessBytes);
   }
   for (const replica of replicas) {
     const { store } = replica;
     const { cold } = store.slab;
     // A batch stays open only while the hand or a sweep is about to add to it.
-    if (!(replica === largest && values.isUrgent) && !replica.isSweeping) sealBatch(node, replica);
+    if (!(replica === giver && values.isUrgent) && !replica.isSweeping) sealBatch(node, replica);
     if (overBytes <= 0) replica.isExhausted = false;
     cold.isStuck = overBytes > 0 && (replica.isExhausted || !canLeave);
     cold.damagedFiles = replica.damaged.size;
@@ -101,8 +100,17 @@ function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
     else stepStore(node, store, { kind: 'restore-wanted' });
   }
   const isLeaving = values.batches > 0 || values.isUrgent;
-  values.isBehind = isFarOver && isLeaving && !replicas.every(({ isExhausted }) => isExhausted);
+  const hasMore = !replicas.every(({ isExhausted }) => isExhausted);
+  values.isBehind = isFarOver && isLeaving && hasMore;
+  node.space.memory.canShrink = canLeave && hasMore;
 }
+
+/** Exhausted stores come last and take turns, or a large store of small keys would keep all others from giving. */
+const inOrderOfGiving = (left: Replica, right: Replica): number =>
+  Number(left.isExhausted) - Number(right.isExhausted) ||
+  (left.isExhausted
+    ? left.lapAt - right.lapAt
+    : right.store.slab.heldBytes - left.store.slab.heldBytes);
 
 function review(node: ValuesView): void {
   node.values.reviewAt = node.now + REVIEW_SLICES * node.config.reclaimMs;

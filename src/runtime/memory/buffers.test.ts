@@ -1,11 +1,14 @@
 import { expect, test } from 'vitest';
 import { BufferScavenger, SCAVENGE_BYTES } from './buffers.ts';
 
+const ROOMY = { isTight: () => false, collect() {}, trim() {} };
+
 /** Returns the positions of the readings after which it has asked for a scavenge. */
 function scavengesAt(readings: readonly number[]): number[] {
   const found: number[] = [];
   let at = 0;
   const scavenger = new BufferScavenger({
+    ...ROOMY,
     bytes: () => readings[at]! * SCAVENGE_BYTES,
     scavenge: () => found.push(at),
   });
@@ -27,11 +30,26 @@ test('buffers that stay alive cause one scavenge, and not one in each turn', () 
 
 test('readings become rarer while buffers do not grow, and frequent again when they do', () => {
   let bytes = 0;
-  const scavenger = new BufferScavenger({ bytes: () => bytes, scavenge: () => {} });
+  const scavenger = new BufferScavenger({ ...ROOMY, bytes: () => bytes, scavenge: () => {} });
   const waits = [0, 0, 0, 0, 0.5].map((reading) => {
     bytes = reading * SCAVENGE_BYTES;
     scavenger.check(0);
     return scavenger.checkAt;
   });
   expect(waits).toEqual([8, 16, 32, 32, 4]);
+});
+
+test('near its limit, a node collects the buffers that scavenges have left, and then trims', () => {
+  const calls: string[] = [];
+  const readings = [0, 1, 2, 2, 0.5, 1, 1.5];
+  let at = 0;
+  const scavenger = new BufferScavenger({
+    bytes: () => readings[at]! * SCAVENGE_BYTES,
+    isTight: () => at > 2,
+    scavenge: () => calls.push(`scavenge ${at}`),
+    collect: () => calls.push(`collect ${at}`),
+    trim: () => calls.push(`trim ${at}`),
+  });
+  for (; at < readings.length; at++) scavenger.check(at);
+  expect(calls).toEqual(['scavenge 1', 'scavenge 2', 'collect 3', 'trim 4', 'collect 6']);
 });

@@ -4,10 +4,15 @@
  *
  * V8 marks its whole heap whenever buffers have grown by 64 MiB, although nearly all of them are young
  * and dead. A scavenge before that frees them for a small part of the cost.
+ *
+ * Buffers that have waited for the disk are old, and V8 lets hundreds of megabytes of them pile up. So a
+ * node near its memory limit collects those too, and returns malloc's free pages.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Addon } from '../native/addon.ts';
+import type { Collector } from './collector.ts';
+import { tightBytesOf } from './rule.ts';
 
 /** V8 counts freed buffers late, so twice this must stay well below its own threshold. */
 export const SCAVENGE_BYTES = 20 * 2 ** 20;
@@ -15,10 +20,18 @@ export const SCAVENGE_BYTES = 20 * 2 ** 20;
 const CHECK_MS = { MIN: 4, MAX: 32 } as const;
 const SLOW_GROWTH_BYTES = SCAVENGE_BYTES / 16;
 
+/** Collecting a larger heap in one pause could cause an election. */
+const HEAP_BYTES_MAX = 128 * 2 ** 20;
+
 export interface BufferHeap {
   /** The bytes of all buffers, including dead ones. */
   bytes(): number;
   scavenge(): void;
+  /** Whether the process has no room for garbage, and its heap is small enough for `collect`. */
+  isTight(): boolean;
+  /** Collects the whole heap in one pause. */
+  collect(): void;
+  trim(): void;
 }
 
 export class BufferScavenger {
@@ -27,6 +40,10 @@ export class BufferScavenger {
   readonly #heap: BufferHeap;
   /** The fewest bytes of buffers since the last scavenge. */
   #lowBytes = Number.POSITIVE_INFINITY;
+  /** The same since the last full collection. */
+  #floorBytes = Number.POSITIVE_INFINITY;
+  /** V8 frees buffers on another thread, so the pages return at the check after a collection. */
+  #mustTrim = false;
   #lastBytes = 0;
   #waitMs: number = CHECK_MS.MIN;
 
@@ -42,21 +59,38 @@ export class BufferScavenger {
     this.checkAt = now + this.#waitMs;
     this.#lastBytes = bytes;
     this.#lowBytes = Math.min(this.#lowBytes, bytes);
-    if (bytes - this.#lowBytes < SCAVENGE_BYTES) return;
-    this.#heap.scavenge();
+    this.#floorBytes = Math.min(this.#floorBytes, bytes);
+    if (this.#mustTrim) this.#heap.trim();
+    this.#mustTrim = false;
+    if (bytes - this.#floorBytes >= SCAVENGE_BYTES && this.#heap.isTight()) {
+      this.#heap.collect();
+      this.#floorBytes = bytes;
+      this.#mustTrim = true;
+    } else if (bytes - this.#lowBytes >= SCAVENGE_BYTES) this.#heap.scavenge();
+    else return;
     this.#lowBytes = bytes;
   }
 }
 
-export function openBufferHeap(addon: Addon | null): BufferHeap {
+export function openBufferHeap(
+  addon: Addon | null,
+  collector: Collector,
+  limitBytes: number,
+): BufferHeap {
   addon?.keepFreedHeap();
-  let collect: NodeJS.GCFunction | null = null;
+  let exposed: NodeJS.GCFunction | null = null;
+  const run = (type: 'minor' | 'major'): void => {
+    exposed ??= exposedCollector();
+    exposed({ type });
+  };
   return {
     bytes: () => getHeapStatistics().external_memory,
-    scavenge: () => {
-      collect ??= exposedCollector();
-      collect({ type: 'minor' });
-    },
+    scavenge: () => run('minor'),
+    isTight: () =>
+      collector.residentBytes() > tightBytesOf(limitBytes) &&
+      getHeapStatistics().used_heap_size < HEAP_BYTES_MAX,
+    collect: () => run('major'),
+    trim: collector.trim,
   };
 }
 

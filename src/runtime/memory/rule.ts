@@ -28,6 +28,10 @@ export function fullBytesOf(limitBytes: number): number {
   return clamp(restBytes, 32 * MIB, limitBytes);
 }
 
+/** The resident size above which a node collects its dead buffers at once. */
+export const tightBytesOf = (limitBytes: number): number =>
+  limitBytes - requestBytesOf(limitBytes) - 96 * MIB;
+
 /** The default of `--watch-history`. */
 export const historyBytesOf = (limitBytes: number, usualBytes: number): number =>
   clamp(limitBytes / 32, MIB, usualBytes);

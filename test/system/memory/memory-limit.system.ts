@@ -1,9 +1,10 @@
 /**
- * Floods of small keys, which cannot leave memory, against `--memory-limit`. The peak of each node's
+ * Floods of small keys, which cannot leave memory, and of the largest values against `--memory-limit`. The peak of each node's
  * resident set must stay within the limit. The short size has one node with the least limit.
  */
 import assert from 'node:assert/strict';
 import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
+import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { fullBytesOf } from '../../../src/runtime/memory/rule.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { type Fixture, systemTest } from '../harness/fixture.ts';
@@ -82,5 +83,22 @@ systemTest('refusal: a flood ends in MEMORY_FULL, and reads and deletes go on', 
 systemTest('eviction: under allkeys-lru the same flood gets no error', async (fixture) => {
   const cluster = await boot(fixture, '--maxmemory-policy', 'allkeys-lru');
   assert.equal(await flood(cluster), null);
+  await judgePeaks(cluster);
+});
+
+systemTest('large values: a queue of the largest values is taken and drained', async (fixture) => {
+  const cluster = await boot(fixture);
+  const job = new Uint8Array(VALUE_BYTES_MAX).fill(1);
+  const repeat = async (command: Word[]): Promise<void> => {
+    for (let bytes = 0; bytes < LIMIT_BYTES / 2; bytes += job.length) {
+      await until('the cluster takes the command', 60_000, async () => {
+        const error = await send(cluster, [command]);
+        assert.match(error ?? 'OVERLOADED', /OVERLOADED/);
+        return error === null;
+      });
+    }
+  };
+  await Promise.all([1, 2].map((queue) => repeat(['RPUSH', `queue${queue}`, job])));
+  await Promise.all([1, 2].map((queue) => repeat(['LPOP', `queue${queue}`])));
   await judgePeaks(cluster);
 });

@@ -15,7 +15,8 @@
  *
  *    where × is the full 128-bit product and mix(x, y) = its low half ^ its high half.
  *
- * It is not a cryptographic hash. A secret random seed only keeps clients from forcing collisions.
+ * It is not a cryptographic hash. A word that equals a secret, or its complement, makes a mix constant. So
+ * inputs with those bytes collide under any seed, and the seed keeps only other inputs apart.
  * Doubles (a × b in 53-bit pieces) and carries by comparison were measured and are slower.
  */
 import { assert } from './assert.ts';

@@ -7,10 +7,11 @@ import * as recover from '../cli/recover.ts';
 import { runCaptured } from '../cli/testing/captured.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
 import { recordAt } from '../core/engine/stored-records.ts';
+import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { opener } from './contents.ts';
-import { replicaAt } from './replica.ts';
+import { Replica, replicaAt } from './replica.ts';
 import { SCRATCH } from './replica-values.ts';
 import { nextEntry } from './restore/settling.ts';
 import { editsOf, imageOf } from './standby/edits.ts';
@@ -67,6 +68,29 @@ async function restored(plan: Plan) {
 }
 
 const replayed = ({ archive, groups }: Plan) => replicaAt(archive, groups[0]!, new Transcript());
+
+test("a tool's values leave again while one entry brings them back to memory", async () => {
+  const [node, place] = [await coldNode(), new MemoryPlace()];
+  const follower = await node.follow(place);
+  const keys = numbers(KEYS).map((n) => `string${n}`);
+  await Promise.all(keys.map((key) => node.client.call(['EXPIRE', key, 9999])));
+  await follower.stop();
+  const plan = planLatest(await archiveIn(place));
+  const { step } = Replica.prototype;
+  let growthBytes = 0;
+  const watch = vi.spyOn(Replica.prototype, 'step').mockImplementation(function (
+    this: Replica,
+    event,
+  ) {
+    const { usedUnits } = this.state.slab;
+    step.call(this, event);
+    if (event.kind !== 'apply') return;
+    growthBytes = Math.max(growthBytes, (this.state.slab.usedUnits - usedUnits) * UNIT_BYTES);
+  });
+  onTestFinished(() => watch.mockRestore());
+  expect(await restored(plan)).toEqual(await contentOf(node));
+  expect(growthBytes).toBeLessThan(2 * SCRATCH.budgetBytes);
+});
 
 test('an archive of cold data verifies and restores, with most values outside the memory', async () => {
   const [node, place] = [await coldNode(), new MemoryPlace()];

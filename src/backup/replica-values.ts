@@ -56,6 +56,8 @@ export class ReplicaValues {
   #appending: ValueFile | null = null;
   /** The least that the store has taken in memory since its values last left. */
   #lowBytes = 0;
+  /** What it has read of cold values since it was last relieved. Writes may have brought those back. */
+  #readBytes = 0;
   #hasWarned = false;
 
   /** `directory` is that of the node whose snapshot the store will load, or empty. */
@@ -70,7 +72,10 @@ export class ReplicaValues {
     cold.open(
       names.filter((it) => it.endsWith('.values')).map((name) => ({ name, bytes: sizeOf(name) })),
     );
-    cold.onWait = null;
+    cold.onRead = (bytes) => {
+      this.#readBytes += bytes;
+      cold.mustLeave = 4 * this.#readBytes > SCRATCH.budgetBytes;
+    };
     cold.readNow = (file, offset, into) => {
       const fd = this.#scratch.get(file);
       if (fd === undefined) return reads.readNow(file, offset, into);
@@ -79,9 +84,11 @@ export class ReplicaValues {
     OPEN_FILES.register(cold, closerOf(this.#scratch, reads));
   }
 
-  /** Rule 1. It invalidates all views of the store, which must not be paused. */
+  /** Rule 1. It invalidates all views of the store, which must not be running a command. */
   relieve(): void {
-    const { slab, settings, loading } = this.#state;
+    const { slab, settings, loading, paused } = this.#state;
+    this.#readBytes = 0;
+    slab.cold.mustLeave = false;
     const usedBytes = slab.usedUnits * UNIT_BYTES;
     const groups = (settings ?? loading?.head?.settings)?.groupCount ?? 1;
     this.#lowBytes = Math.min(this.#lowBytes, usedBytes);
@@ -91,7 +98,7 @@ export class ReplicaValues {
     const { valueBytesMin } = SCRATCH;
     const limits = { valueBytesMin, bytesMax: PIECE_BYTES, visitsMax: Number.POSITIVE_INFINITY };
     try {
-      if (loading === null) this.#collectGarbage();
+      if (loading === null && paused === null) this.#collectGarbage();
       do this.#write((batchOf) => gather(this.#state, batchOf, limits));
       while (slab.hand !== 0);
     } catch (error) {

@@ -119,6 +119,10 @@ export class Replica {
     if (['load', 'load-end', 'apply'].includes(event.kind)) this.values.relieve();
     try {
       store.step(this.state, event, 0 as Millis, this.out);
+      while (this.state.slab.cold.mustLeave && this.state.paused?.isBetweenCommands === true) {
+        this.values.relieve();
+        store.step(this.state, { kind: 'resume' }, 0 as Millis, this.out);
+      }
     } catch (error) {
       throw error instanceof DamagedValue ? this.values.faultOf(error.file.name) : error;
     }

@@ -13,7 +13,8 @@
  * 7. The stores rest for one turn after a long slice, such as a script that uses its whole budget. A
  *    turn sends its messages when it ends, so a due heartbeat would otherwise wait for a second slice.
  * 8. A follower without clients may wait a moment for the effects of an entry's scripts (script-effects/).
- * 9. Entries wait while they would outrun the values that leave memory, and a follower's for their cold values (values/).
+ * 9. Entries wait while they would outrun the values that leave memory, also between their commands. A
+ *    follower's entries wait for their cold values too (values/).
  */
 
 import { assert } from '../base/assert.ts';
@@ -21,7 +22,7 @@ import { takeFirst } from '../base/lists.ts';
 import type { LogIndex } from '../base/units.ts';
 import { entryIndex, entryTerm } from '../core/entry.ts';
 import { entryAt } from '../core/raft/log.ts';
-import { failNode } from './common.ts';
+import { failNode, requestHousekeeping } from './common.ts';
 import { nextFromDisk } from './entries/read-ahead.ts';
 import { beginReports } from './feeds/entries.ts';
 import { hasFollowerReads, runFollowerReads } from './forwarding/follower-reads.ts';
@@ -75,13 +76,20 @@ export function applyCommitted(node: NodeState): void {
     if (storeBudget.isSpent) node.firstGroup = (first + 1) % groups.length;
   }
   node.mustStoresRest = storeBudget.spent >= LONG_TURN_BUDGETS * storeBudget.limit;
+  // A long entry may be filling the memory.
+  if (node.pausedJob !== null && node.values.isActive) requestHousekeeping(node);
   if (isApplying) notePart(node, 'apply', since);
 }
 
 export function hasStoreWork(node: NodeState): boolean {
+  if (node.pausedJob !== null) return !awaitsSpill(node);
   for (const group of node.awake) if (hasJob(node, group)) return true;
-  return node.pausedJob !== null;
+  return false;
 }
+
+/** Whether a paused entry waits until values have left memory (rule 9). */
+export const awaitsSpill = ({ values, pausedJob }: NodeState): boolean =>
+  values.isBehind && pausedJob?.group.store.paused?.isBetweenCommands === true;
 
 function hasJob(node: NodeState, group: Group): boolean {
   if (group.rebuild !== null) return false;

@@ -82,7 +82,7 @@ describe.each([7, 8])('at feature level %d', (featureLevel) => {
   });
 });
 
-test('large values that are about to leave memory do not make a node full', () => {
+test('large values that are about to leave memory make a node neither short nor full', () => {
   const scenario = startSettled(1, { fullMemoryBytes: FULL_BYTES });
   const client = new ScriptedRedisClient(scenario, 1);
   const padding = (key: string) => ['SETRANGE', key, `${FULL_BYTES / 4}`, 'v'];
@@ -96,7 +96,26 @@ test('large values that are about to leave memory do not make a node full', () =
       return memoryUseOf(scenario.state(1)).coldValues > 5 * n + 2;
     });
   }
-  expect(Math.max(...levels)).toBe(MEMORY.SHORT);
+  expect([...levels]).toEqual([MEMORY.AMPLE]);
+  scenario.finish();
+});
+
+test('values leave again while one entry brings many of them back to memory', () => {
+  const scenario = startSettled(1, { storeMemoryBytesMax: MIB, valueBatchBytes: MIB });
+  const client = new ScriptedRedisClient(scenario, 1);
+  const keys = [...keysOf(0), ...keysOf(1)];
+  for (const key of keys) client.ask(['SETRANGE', key, '250000', 'v']);
+  scenario.converge();
+  scenario.pass(1_000);
+  const revision = scenario.state(1).groups[0]!.store.revision + 2 * keys.length;
+  client.send(keys.flatMap((key) => [`EXPIRE ${key} 9999`, `RPUSH queue ${VALUE.repeat(2)}`]));
+  let peakBytes = 0;
+  scenario.until(() => {
+    peakBytes = Math.max(peakBytes, memoryUseOf(scenario.state(1)).memoryBytes);
+    return scenario.state(1).groups[0]!.store.revision >= revision;
+  });
+  // The values have 25 MB, and a turn brings back 4 MiB.
+  expect(peakBytes).toBeLessThan(10 * MIB);
   scenario.finish();
 });
 

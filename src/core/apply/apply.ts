@@ -15,6 +15,8 @@
  * 4. The applied index advances last. A replica that stored the index before the entry's effects
  *    could skip the entry after a crash.
  * 5. It pauses when the budget is spent, between commands or inside a transaction (step.ts).
+ * 6. Short commands can bring long values back to memory. So while the store is far above its budget of
+ *    memory, an entry pauses after each command, and values can leave meanwhile.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -84,6 +86,7 @@ interface EntryRun extends Paused {
   at: number;
   /** That command has begun. */
   isInCommand: boolean;
+  isBetweenCommands: boolean;
   /** The work on pages that follows the commands, once it has begun. */
   ending: Job | null;
 }
@@ -115,6 +118,7 @@ export function applyEntry(
     ordinal: 0,
     at,
     isInCommand: false,
+    isBetweenCommands: false,
     ending: null,
     resume,
   };
@@ -143,6 +147,7 @@ function reportTo(state: StoreState, out: StoreOut): void {
 
 function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
   const { header, reads } = run;
+  run.isBetweenCommands = false;
   if (run.expired > 0 && !state.budget.isSpent) run.expired = removeExpiredKeys(state, run.expired);
   if (run.expired > 0) {
     state.paused = run;
@@ -255,12 +260,17 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
   const { budget, hooks } = state;
   const { command, transaction } = state.scratch;
   const end = ENTRY_HEADER_BYTES + header.bodyBytes;
+  const begun = run.ordinal;
   if (run.isInCommand && !resumeCommand(state, run, out.writes)) return false;
   for (const first = run.ordinal; run.ordinal < header.count;) {
     if (hooks.derived?.isBehind === true && !hooks.derived.catchUp()) return false;
     const { ordinal, at } = run;
     if ((ordinal - first) % LOOK_AHEAD_KEYS === 0) lookAhead(state, entry, at, end);
-    if (reads?.answerThrough(state, ordinal, out.reads) === false || budget.isSpent) return false;
+    if (reads?.answerThrough(state, ordinal, out.reads) === false) return false;
+    if (budget.isSpent || (state.slab.cold.mustLeave && ordinal > begun)) {
+      run.isBetweenCommands = true;
+      return false;
+    }
     if (at < end && readCommand(entry, at, end, command)) {
       applyCommand(state, entry, command, out.writes);
       run.isInCommand = transaction.progress.phase !== PHASE.IDLE;

@@ -34,6 +34,7 @@ const NONE = new Uint8Array(0);
 
 /** Goes through a batch once, in order. Its methods return false if they stop at the budget. */
 export class ReadCursor implements Paused {
+  readonly isBetweenCommands = false;
   readonly #batch: ReadBatch;
   #next = 0;
   #at = 0;

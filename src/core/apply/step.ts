@@ -6,7 +6,8 @@
  *
  * `apply` and `read` pause when the budget is spent, perhaps in the middle of a command, and `resume`
  * goes on. Meanwhile the lanes must keep their rows, and nothing may see the state or move records.
- * A snapshot that began earlier may go on, because it has the pre-images.
+ * A snapshot that began earlier may go on, because it has the pre-images. Between two commands of an
+ * entry, values may also leave memory.
  *
  * This file only dispatches. apply.ts is the place to begin reading.
  */
@@ -25,7 +26,7 @@ import {
   takeSlice,
   vacate,
 } from '../engine/snapshot/step.ts';
-import type { StoreEvent, StoreOut, StoreState } from '../engine/state.ts';
+import { maySpill, type StoreEvent, type StoreOut, type StoreState } from '../engine/state.ts';
 import { doBackground, hasReclaimable } from '../engine/table/reclaim.ts';
 import { applyEntry } from './apply.ts';
 import { checkStore } from './check.ts';
@@ -45,7 +46,6 @@ const EXCLUSIVE: ReadonlySet<StoreEvent['kind']> = new Set([
   'snapshot-begin',
   'vacate',
   'load-end',
-  'adopt',
   'restore-wanted',
   'background',
 ]);
@@ -93,6 +93,7 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
       abortLoad(state);
       return;
     case 'adopt':
+      assert(maySpill(state), 'internal', 'values leave in the middle of a command');
       event.batch.adopt(state, event.itemsMax);
       return;
     case 'restore-wanted':

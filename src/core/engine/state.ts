@@ -202,8 +202,14 @@ export interface StoreState {
 }
 
 export interface Paused {
+  /** It is an entry that has stopped before one of its commands, where no request points into the slab. */
+  readonly isBetweenCommands: boolean;
   resume(state: StoreState, out: StoreOut): void;
 }
+
+/** Whether values may leave memory now. */
+export const maySpill = ({ paused }: StoreState): boolean =>
+  paused === null || paused.isBetweenCommands;
 
 /** A table being freed. Shards before `shard`, and slots from `slot` on, are already free. */
 export interface RetiredTable {
@@ -291,7 +297,7 @@ interface DurableBatch {
   adopt(state: StoreState, itemsMax: number): void;
 }
 
-/** With the default budget, a turn waits for at most 128 cold values, or 4 MiB of them. */
+/** With the default budget, a turn waits for at most 128 cold values, and reads about 4 MiB of them. */
 const WAIT_WORK = 32 * 1024;
 
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
@@ -352,13 +358,14 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
   };
   state.pages = new Pages(state as StoreState);
   slab.cold.group = config.group;
-  slab.cold.onWait = (bytes) => shortenTurn(state as StoreState, WAIT_WORK + bytes);
+  slab.cold.onRead = (bytes, hasWaited) =>
+    shortenTurn(state as StoreState, bytes + (hasWaited ? WAIT_WORK : 0));
   renewHooks(state as StoreState);
   return state as StoreState;
 }
 
 /**
- * A wait for the disk is no work, because work is replicated. It lowers the turn's limit instead, so that
+ * Reading a cold value is no work, because work is replicated. It lowers the turn's limit instead, so that
  * the store pauses and heartbeats go on. In a script the limit is that script's fuel, and must stay
  * until the slice has ended.
  */

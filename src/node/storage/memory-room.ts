@@ -12,7 +12,7 @@
  * 5. If the machine or the container runs out of memory first, the node is full a little above what it
  *    has at that moment. That size then stays, because freed memory does not return to the kernel at once.
  * 6. Large values can arrive faster than they leave. While enough of them can still leave, the stores may
- *    also use the memory of one request before the node is full.
+ *    also use the memory of one request before the node is short or full.
  */
 
 import { type Millis, millis } from '../../base/units.ts';
@@ -114,9 +114,9 @@ function followMachine({ config, ports, space: { memory } }: StorageView): numbe
 }
 
 function levelOf(memory: MemoryRoom, marginBytes: number, lentBytes: number): number {
-  const { usedBytes, fullBytes, overfullBytes } = memory;
-  if (usedBytes > fullBytes + lentBytes)
-    return usedBytes > overfullBytes ? MEMORY.OVERFULL : MEMORY.FULL;
+  const { usedBytes, overfullBytes } = memory;
+  const fullBytes = memory.fullBytes + lentBytes;
+  if (usedBytes > fullBytes) return usedBytes > overfullBytes ? MEMORY.OVERFULL : MEMORY.FULL;
   return usedBytes > fullBytes - 2 * marginBytes ? MEMORY.SHORT : MEMORY.AMPLE;
 }
 

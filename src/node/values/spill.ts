@@ -12,6 +12,7 @@
  */
 import { crc32c } from '../../base/crc32c.ts';
 import { Batch, gather } from '../../core/engine/cold/spill.ts';
+import { maySpill } from '../../core/engine/state.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import type { Replica, Steps } from './state.ts';
 import { startTask } from './tasks.ts';
@@ -81,7 +82,7 @@ export function spillSome(node: ValuesView, replica: Replica, excessBytes: numbe
 
 /** A new lap would take the values of the batches that are under way a second time. */
 export const mayGather = (node: ValuesView, replica: Replica): boolean =>
-  replica.store.paused === null &&
+  maySpill(replica.store) &&
   replica.files.phase === 'open' &&
   !replica.store.slab.cold.isClosing &&
   mayWrite(node, replica) &&

@@ -38,7 +38,8 @@ export function moveValues(node: ValuesView): void {
   if (phase !== 'serving' && phase !== 'loading') return;
   const isSlice = now >= values.sliceAt;
   if (isSlice) values.sliceAt = now + config.reclaimMs;
-  if (!isSlice && !values.isUrgent && values.tasks.length === 0) return;
+  const isInEntry = values.isActive && node.pausedJob !== null;
+  if (!isSlice && !isInEntry && !values.isUrgent && values.tasks.length === 0) return;
   if (values.tasks.length > 0) resumeTasks(node, isSlice);
   values.isUrgent = false;
   values.isBehind = false;
@@ -103,6 +104,7 @@ function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
   const hasMore = !replicas.every(({ isExhausted }) => isExhausted);
   values.isBehind = isFarOver && isLeaving && hasMore;
   node.space.memory.canShrink = canLeave && hasMore;
+  for (const { store } of replicas) store.slab.cold.mustLeave = isFarOver && canLeave && hasMore;
 }
 
 /** Exhausted stores come last and take turns, or a large store of small keys would keep all others from giving. */

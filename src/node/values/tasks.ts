@@ -1,10 +1,10 @@
 /**
  * Runs the tasks on value files. Each is a generator that reads like blocking code, and is resumed
- * only at the end of a turn, while its store has no paused job. So it may look at records and move them.
+ * only at the end of a turn, while its store runs no command. So it may look at records and move them.
  */
 import { failure } from '../../base/errors.ts';
 import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
-import type { StoreState } from '../../core/engine/state.ts';
+import { maySpill, type StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import { failNode } from '../common.ts';
 import { takePrefetched } from './fetcher.ts';
@@ -48,7 +48,7 @@ const isFatal = ({ kind }: DiskOperation, { code }: DiskCompletion): boolean =>
 export function resumeTasks(node: ValuesView, isSlice: boolean): void {
   for (const task of [...node.values.tasks]) {
     const isDue = task.waitsFor === 'next-turn' || (isSlice && task.waitsFor === 'next-slice');
-    if (isDue && task.replica.store.paused === null && node.failure === null) resume(node, task);
+    if (isDue && maySpill(task.replica.store) && node.failure === null) resume(node, task);
   }
 }
 

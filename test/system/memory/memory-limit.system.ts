@@ -102,3 +102,13 @@ systemTest('large values: a queue of the largest values is taken and drained', a
   await Promise.all([1, 2].map((queue) => repeat(['LPOP', `queue${queue}`])));
   await judgePeaks(cluster);
 });
+
+systemTest('short writes: a pipeline changes more cold values than fit', async (fixture) => {
+  const cluster = await boot(fixture);
+  const keys = keysOf(0).slice(0, LIMIT_BYTES / MIB);
+  for (const key of keys)
+    assert.equal(await send(cluster, [['SETRANGE', key, `${MIB}`, 'v']]), null);
+  const expiries = keys.map((key) => ['EXPIRE', key, '9999']);
+  assert.equal(await send(cluster, [...expiries, ['SET', 'new', 'v']]), null);
+  await judgePeaks(cluster);
+});

@@ -289,7 +289,7 @@ test.each([64, 128])('with %d MiB of request-memory, a request reads each bitmap
   const hot = reply(store.replica, ...commands);
   store.spill();
   let readBytes = 0;
-  store.cold.onWait = (bytes) => {
+  store.cold.onRead = (bytes) => {
     readBytes += bytes;
   };
   expect(reply(store.replica, ...commands)).toBe(hot);
@@ -307,7 +307,7 @@ test('a bitmap whose copy was dropped can still be changed', () => {
 test('a block that is damaged after the first reading of its value is not served', () => {
   const { store, passOf } = withBitmaps(64);
   store.spill();
-  store.cold.onWait = () => {
+  store.cold.onRead = () => {
     if (store.cold.blockingReads < 5) return;
     for (const file of store.files.values()) file.fill(0);
   };

@@ -1,6 +1,6 @@
 /**
  * Moves values between the slab and the value files. No result, digest or counted work changes, and
- * no job of the store may be paused meanwhile.
+ * no command of the store may be running meanwhile.
  *
  *   gather ─► a batch ─the caller writes, syncs and reads it back─► adopt ─► stubs
  *

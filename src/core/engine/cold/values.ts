@@ -68,9 +68,9 @@ export class ColdValues {
   readonly files = new Map<number, ValueFile>();
   /** Null: the store has no value files, and refuses a snapshot with stubs. */
   readNow: ReadNow | null = null;
-  /** Called after each read that has waited for a file, with its length. */
-  onWait: ((bytes: number) => void) | null = null;
-  /** The work that the waits of a script's running slice are worth. They shorten the turn after it. */
+  /** Called after each read of a cold value, with its length and whether the store has waited for the file. */
+  onRead: ((bytes: number, hasWaited: boolean) => void) | null = null;
+  /** The work that the reads of a script's running slice are worth. They shorten the turn after it. */
   scriptWaitWork = 0;
   /** Items that were read ahead of their requests, by `idOfPlace`. The code that adds an item also removes it. */
   readonly prefetched = new Map<number, Uint8Array>();
@@ -83,11 +83,13 @@ export class ColdValues {
   blockingReads = 0;
   /** The blobs that cursors have borrowed since they last had to drop their copies. */
   blobBytes = 0;
-  /** The store's owner keeps these four. Its running tasks on the files, and whether they must end. */
+  /** The store's owner keeps these five. Its running tasks on the files, and whether they must end. */
   tasks = 0;
   isClosing = false;
   /** The store is above its budget, and nothing more can leave. */
   isStuck = false;
+  /** The node is far above its budget, and values can still leave. */
+  mustLeave = false;
   /** The files in which the scrub has found a damaged value. */
   damagedFiles = 0;
   #lastNumber = 0;
@@ -139,6 +141,7 @@ export class ColdValues {
     const isRight = (item: Uint8Array): boolean => holdsValue(item, view);
     const bytes =
       early && isRight(early) ? early : this.#read(view, 0, storedBytesOf(view), isRight);
+    if (bytes === early) this.onRead?.(bytes.length, false);
     const keyAt = keyOffsetOf(view);
     // The value's CRC does not cover the key.
     copyBytes(bytes, keyAt, view.bytes, view.keyAt, view.keyBytes);
@@ -171,7 +174,7 @@ export class ColdValues {
       isRead = this.readNow!(file.name, offset + at, bytes);
       if (!isRead || !isRight(bytes)) continue;
       this.blockingReads++;
-      this.onWait?.(length);
+      this.onRead?.(length, true);
       return bytes;
     }
     throw new DamagedValue(this, file, offset, isRead);

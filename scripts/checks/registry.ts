@@ -157,7 +157,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'redelivery', seconds: [140, 450], large: '' },
   { name: 'langgraph', seconds: [24, 24] },
   { name: 'memory', seconds: [130, 130], large: '' },
-  { name: 'memory-limit', seconds: [70, 230], large: '' },
+  { name: 'memory-limit', seconds: [70, 150], large: '' },
   { name: 'memory-collections', seconds: [160, 160], large: '' },
   { name: 'clients-released', seconds: [30, 30], after: 'clients-build' },
   { name: 'etcd-snapshots', seconds: [100, 100], large: '' },

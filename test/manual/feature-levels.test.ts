@@ -10,7 +10,17 @@ const ROOT = join(import.meta.dirname, '../..');
 const PAGE = join(ROOT, 'docs/internals/formats/levels.md');
 
 /** By level: the first release that has it. The releases before 0.7.0 are named by their commits. */
-const FIRST_IN = ['', 'ed10ee5', 'ed10ee5', '199d320', '9fba6f63', 'f759585b', '2a6426e5', '0.7.0'];
+const FIRST_IN = [
+  '',
+  'ed10ee5',
+  'ed10ee5',
+  '199d320',
+  '9fba6f63',
+  'f759585b',
+  '2a6426e5',
+  '0.7.0',
+  '0.8.0',
+];
 const FIRST_LEVEL =
   'GET, SET, DEL, APPEND and the integer counters, each with one key and no options. Compare-and-swap. Sessions.';
 

@@ -8,6 +8,13 @@ import { CATALOG_GROUP, type Settings } from '../../src/core/types.ts';
 import { RandomCommands } from '../system/redis/random-commands.ts';
 import { RandomScripts } from '../system/redis/random-scripts.ts';
 import {
+  fullerSearch,
+  heldPops,
+  memoryLimits,
+  watchedAbsence,
+  wholePages,
+} from './directed-requests.ts';
+import {
   digestOf,
   newStore,
   type Request,
@@ -95,5 +102,10 @@ writeRecording(level, {
     series('Bloom filters', {}, 500, (round) => calls(round, { favourite: BLOOM_CALLS })),
     series('search indexes', {}, 600, searches),
     series('the words of an index', {}, 1, analysedWords),
+    series('held pops', {}, 1, heldPops),
+    series('watched absence', {}, 3, watchedAbsence),
+    series('languages, synonyms and hybrid searches', {}, 1, fullerSearch),
+    series('whole pages', {}, 1, wholePages),
+    series('limits on memory', {}, 1, memoryLimits),
   ],
 });

@@ -13,6 +13,7 @@ import { COMMAND_FLAG } from '../../src/core/command.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { COMMAND, hasFlag } from '../../src/core/commands/row.ts';
 import { OPERATION, type Settings } from '../../src/core/types.ts';
+import { snowball } from '../../src/stemmers/snowball.ts';
 
 export interface Request {
   /** Log time, in milliseconds. */
@@ -25,6 +26,8 @@ export interface Request {
   readonly operation?: number;
   /** Only a request with an author enters the audit trail. */
   readonly author?: string;
+  /** Without an author: the key by which a pop asks the store to hold what it takes. */
+  readonly ticket?: string;
 }
 
 /** The requests that one new store gets. */
@@ -85,15 +88,16 @@ export function newStore(
     fuel += engine.fuelUsed;
   };
   const scripts = { ...STORE_SCRIPTS, ran };
-  const replica = Replica.formed(settings, { group, regionBytes, scripts });
-  return ({ stamp, commands, author, operation = OPERATION.TRANSACTION }) => {
+  const replica = Replica.formed(settings, { group, regionBytes, scripts, stemmers: snowball });
+  return ({ stamp, commands, author, ticket, operation = OPERATION.TRANSACTION }) => {
     fuel = 0;
     const command =
       typeof commands === 'string'
         ? { operation, value: bytesOf(commands) }
         : { operation: OPERATION.COMMANDS, value: encodeCommandList(commands) };
     const named = author === undefined ? {} : { flags: COMMAND_FLAG.AUTHOR, key: bytesOf(author) };
-    const row = replica.one({ ...command, ...named }, stamp);
+    const held = ticket === undefined ? {} : { key: bytesOf(ticket) };
+    const row = replica.one({ ...command, ...named, ...held }, stamp);
     return { ...row, fuel, stateHash: `${replica.state.chainHigh} ${replica.state.chainLow}` };
   };
 }

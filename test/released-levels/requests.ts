@@ -36,10 +36,10 @@ const ATTEMPT = '0 0123456789abcdef';
 const commandOf = (words: readonly string[]) =>
   ({ database: 0, protocol: stream.pick([2, 3] as const), words }) as const;
 export const lone = (words: readonly string[]): Drawn => ({ commands: [commandOf(words)] });
-const lines = (...texts: string[]): Drawn => ({
+export const lines = (...texts: string[]): Drawn => ({
   commands: texts.map((text) => commandOf(text.split(' '))),
 });
-const inScript = (words: readonly string[]): string[] => [
+export const inScript = (words: readonly string[]): string[] => [
   ...['EVAL', 'return redis.pcall(unpack(ARGV))', '0'],
   ...words,
 ];

@@ -119,6 +119,7 @@ export class Replica {
     if (['load', 'load-end', 'apply'].includes(event.kind)) this.values.relieve();
     try {
       store.step(this.state, event, 0 as Millis, this.out);
+      // The spent budget stays, so a caller that steps through the commands still gets its pause.
       while (this.state.slab.cold.mustLeave && this.state.paused?.isBetweenCommands === true) {
         this.values.relieve();
         store.step(this.state, { kind: 'resume' }, 0 as Millis, this.out);

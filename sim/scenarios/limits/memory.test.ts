@@ -4,6 +4,7 @@ import { nodeId } from '../../../src/base/units.ts';
 import { quotaForDisk } from '../../../src/core/default-quota.ts';
 import { hasSearchWork } from '../../../src/core/features/search/index/background.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
+import { awaitsSpill } from '../../../src/node/apply.ts';
 import { lacksMemory, MEMORY } from '../../../src/node/storage/memory-room.ts';
 import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
@@ -100,22 +101,41 @@ test('large values that are about to leave memory make a node neither short nor 
   scenario.finish();
 });
 
-test('values leave again while one entry brings many of them back to memory', () => {
+/** A lone node with 100 cold values of 250 KB, and the writes that bring each back to memory. */
+function withLargeCold() {
   const scenario = startSettled(1, { storeMemoryBytesMax: MIB, valueBatchBytes: MIB });
   const client = new ScriptedRedisClient(scenario, 1);
   const keys = [...keysOf(0), ...keysOf(1)];
   for (const key of keys) client.ask(['SETRANGE', key, '250000', 'v']);
-  scenario.converge();
   scenario.pass(1_000);
-  const revision = scenario.state(1).groups[0]!.store.revision + 2 * keys.length;
-  client.send(keys.flatMap((key) => [`EXPIRE ${key} 9999`, `RPUSH queue ${VALUE.repeat(2)}`]));
-  let peakBytes = 0;
+  const { store } = scenario.state(1).groups[0]!;
+  return { scenario, client, store, expiries: keys.map((key) => `EXPIRE ${key} 9999`) };
+}
+
+test('values leave again while one entry brings many of them back to memory', () => {
+  const { scenario, store, expiries } = withLargeCold();
+  const clients = Array.from({ length: 20 }, () => new ScriptedRedisClient(scenario, 1));
+  for (const client of clients) client.ask('PING');
+  const revision = store.revision + 2 * expiries.length;
+  for (const client of clients)
+    client.send(expiries.splice(0, 5).flatMap((it) => [it, `RPUSH queue ${VALUE.repeat(2)}`]));
+  let [peakBytes, hasWaited] = [0, false];
   scenario.until(() => {
     peakBytes = Math.max(peakBytes, memoryUseOf(scenario.state(1)).memoryBytes);
-    return scenario.state(1).groups[0]!.store.revision >= revision;
+    hasWaited ||= awaitsSpill(scenario.state(1));
+    return store.revision >= revision;
   });
+  expect(hasWaited).toBe(true);
   // The values have 25 MB, and a turn brings back 4 MiB.
   expect(peakBytes).toBeLessThan(10 * MIB);
+  scenario.finish();
+});
+
+test('a pipeline that changes large cold values is split, so that other clients get their turns', () => {
+  const { scenario, client, store, expiries } = withLargeCold();
+  const { appliedIndex } = store;
+  expect(new Set(client.ask(...expiries))).toEqual(new Set([':1\r\n']));
+  expect(store.appliedIndex - appliedIndex).toBeGreaterThanOrEqual(10);
   scenario.finish();
 });
 

@@ -215,6 +215,8 @@ export class Estimator {
   /** A large value is edited in its place, and its checksum is extended over the new bytes. */
   #append(node: RequestsView, key: KeyName, bytes: number): number {
     this.sizes.noteAppend(node, key, bytes);
+    const coldBytes = this.sizes.coldSizeOf(node, key);
+    if (coldBytes > 0) return coldBytes;
     if (node.now - node.connections.intake.sharedAt > SHARED_MS) return 0;
     return this.sizes.sizeOf(node, key) < LARGE_BYTES ? 0 : EDIT_WORK + 2 * bytes;
   }
@@ -370,6 +372,9 @@ export class Estimator {
     if (command.readsRange && args.count > 3) {
       total = part(total, args.integer(2) ?? 0, args.integer(3) ?? 0);
     } else if (hasFlag(command, COMMAND.SHALLOW)) total = 0;
+    const keepsValue = command.replaces === null && command.effect !== 'deletes';
+    if (total === 0 && keepsValue && (command.flags & COMMAND.WRITES) !== 0)
+      total = sizes.coldSizeOf(node, this.#keyAt(args.at[first]!, args.bytes[first]!));
     if (command.cost === 'copy')
       total += this.#copyWork(node, this.#keyAt(args.at[1]!, args.bytes[1]!));
     const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);

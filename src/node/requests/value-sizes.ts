@@ -113,6 +113,13 @@ export class ValueSizes {
     return Math.min(this.#storedSize(node, key) + this.#addedTo(node, key), VALUE_BYTES_MAX);
   }
 
+  /** The size of a large value that is cold here, or 0. Any change brings all of it back to memory. */
+  coldSizeOf(node: RequestsView, key: KeyName): number {
+    if (!storeOf(node, key)?.slab.cold.stubs) return 0;
+    const bytes = this.#storedSize(node, key);
+    return this.#record.isCold ? bytes : 0;
+  }
+
   #addedTo(node: RequestsView, key: KeyName): number {
     if (node.now >= this.#largeUntil) return 0;
     const slot = this.#recent.slotOf(node.now, key);

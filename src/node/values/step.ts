@@ -53,7 +53,8 @@ export function moveValues(node: ValuesView): void {
       ...node.loading.map(({ storeState, files }) => replicaOf(node, storeState, files)),
     ];
     keepBudget(node, replicas);
-    if (now >= values.reviewAt) review(node);
+    // A review that finds an entry paused stays due, or long entries would keep dead files for ever.
+    if (now >= values.reviewAt && node.pausedJob === null) review(node);
   }
   values.isUrgent ||= values.tasks.some(({ waitsFor }) => waitsFor === 'next-turn');
   if (values.isBehind || values.heldLoads.length === 0) return;
@@ -118,7 +119,7 @@ function review(node: ValuesView): void {
   node.values.reviewAt = node.now + REVIEW_SLICES * node.config.reclaimMs;
   for (const group of node.groups) {
     const { cold } = group.store.slab;
-    if (cold.files.size === 0 || cold.isClosing || group.store.paused !== null) continue;
+    if (cold.files.size === 0 || cold.isClosing) continue;
     const replica = replicaOf(node, group.store, group.files);
     serveExports(node, group, replica);
     reviewFiles(node, group, replica);

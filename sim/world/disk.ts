@@ -30,7 +30,7 @@ import type { Stream } from './streams.ts';
 import { eventKind, fingerprint } from './trace.ts';
 
 const DISK_EVENT = eventKind('disk');
-const GARBLED_PERMILLE = 30;
+const GARBLED_PERMILLE = 300;
 const BUFFER_MODIFIED = 'a buffer was changed between submission and completion of a write';
 
 /** Only `writeNow` has the last phase, in which the node gets the result. */
@@ -88,6 +88,8 @@ export class SimulatedDisk implements DiskPort, BlockingDiskPort {
   onOperation:
     | ((phase: DiskPhase, operation: DiskOperation, code: DiskCode | null) => void)
     | null = null;
+  /** The last blocking read has returned wrong bytes. */
+  private hasGarbled = false;
 
   constructor(options: DiskOptions) {
     this.options = options;
@@ -141,9 +143,12 @@ export class SimulatedDisk implements DiskPort, BlockingDiskPort {
     const operation = { kind: 'read', file, offset, length: into.length, fresh: false } as const;
     const { code, bytes } = this.effects.perform(this.effects.open(operation));
     into.set(bytes);
-    // A run has too few blocking reads to meet a misdirected one at the usual rate.
+    // A run has too few blocking reads to meet a misdirected one at the usual rate. The retry
+    // is spared, so that only a missing check notices.
     const { knobs, errorStream, faults, node } = this.options;
-    if (knobs.misdirectedReadPpm > 0 && errorStream.permille(GARBLED_PERMILLE)) {
+    const mayGarble = knobs.misdirectedReadPpm > 0 && !this.hasGarbled;
+    this.hasGarbled = mayGarble && errorStream.permille(GARBLED_PERMILLE);
+    if (this.hasGarbled) {
       faults.count('disk-misdirected-read', node);
       into.fill(0x3f, into.length >>> 1);
     }

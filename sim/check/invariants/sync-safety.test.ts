@@ -56,8 +56,8 @@ describe('a sync that failed', () => {
     }
   });
 
-  test('excludes a write to a temporary file on a full disk', () => {
-    const write = { kind: 'write', file: 'x.tmp', offset: 0, parts: [], sync: true } as const;
+  test.each(['x.tmp', 'x.export', 'x.values'])('excludes a write to %s on a full disk', (file) => {
+    const write = { kind: 'write', file, offset: 0, parts: [], sync: true } as const;
     const { complete, hear, turn } = setup();
     complete(write, 'ENOSPC');
     hear();

@@ -2,8 +2,8 @@
  * durable-quorum: a node never relies on a sync that failed or has not finished.
  *
  * 1. A node fails in the turn in which it learns of a failed sync. The disk's content is then
- *    unknown, so the node neither retries nor waits. Exception: it may abandon a temporary file
- *    on a full disk, because nothing depends on that file yet.
+ *    unknown, so the node neither retries nor waits. Exception: on a full disk it may abandon a
+ *    temporary file, an export or a batch of values, because nothing depends on those bytes yet.
  * 2. A failed disk stays down until the process ends (src/node/charts/supervision.ts).
  * 3. A disk that is down gets no write and no sync.
  * 4. A file is renamed only after its content is synced (effect-order).
@@ -88,7 +88,9 @@ export class SyncSafetyCheck {
 /** Whether a failed operation was a sync that the node may depend on. */
 function isLost(operation: DiskOperation, code: DiskCode | null): boolean {
   const isAbandoned =
-    code === 'ENOSPC' && operation.kind === 'write' && operation.file.endsWith('.tmp');
+    code === 'ENOSPC' &&
+    operation.kind === 'write' &&
+    /\.(tmp|export|values)$/.test(operation.file);
   return isSync(operation) && !isAbandoned;
 }
 

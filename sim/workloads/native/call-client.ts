@@ -200,6 +200,7 @@ export class CallClient {
       scripts: scriptMixOf(cluster.config.node.settings),
     };
     const drawn = drawCall(stream, setting, isWrite);
+    if (this.#keys.ring.homeGroup !== null) keepPatternsIn(prefix, drawn.commands);
     const name = this.#keys.drawUnique(prefix);
     const group = this.#keys.groupOf(asciiBytes(prefix));
     const hasSeveralGroups =
@@ -264,5 +265,14 @@ export class CallClient {
     this.#open.delete(call);
     if (call.isUncertain) call.results.abandoned(call.payload);
     else call.results.replied(call.payload, 'refused');
+  }
+}
+
+/** A pattern of SORT without the call's prefix names keys of the home group, so the node would refuse the call. */
+function keepPatternsIn(prefix: string, commands: Call['drawn']['commands']): void {
+  for (const [at, command] of commands.entries()) {
+    if (!command.words[0]!.toUpperCase().startsWith('SORT')) continue;
+    const words = command.words.map((word) => (word === 'W*' ? `${prefix}${word}` : word));
+    commands[at] = { ...command, words };
   }
 }

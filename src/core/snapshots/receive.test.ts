@@ -130,6 +130,19 @@ describe('a receiver', () => {
     expect(receiver.node.load(9).content).toEqual(contentOf(9, 300));
   });
 
+  test('switches to another file with the same index, and not back for a late chunk', () => {
+    const receiver = new Receiver();
+    const replacement = fileOf(INDEX, contentOf(INDEX, 280));
+    receiver.take({ ...piece(0), round: 1 });
+    receiver.take({ ...piece(0, 100, replacement), round: 2 });
+    receiver.take({ ...piece(0), round: 1 });
+    receiver.node.settle();
+    receiver.take({ ...piece(100, replacement.bytes.length, replacement), round: 2 });
+    receiver.node.settle();
+    expect(receiver.received).toEqual([INDEX]);
+    expect(receiver.node.load(INDEX).content).toEqual(contentOf(INDEX, 280));
+  });
+
   test.each([
     ['switches to the leader of a higher term', FILE.bytes.length - 1, 9],
     ['keeps a fully received file despite a newer one', FILE.bytes.length, INDEX],

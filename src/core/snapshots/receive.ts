@@ -7,9 +7,9 @@
  *    after a restart rewinds the sender to 0.
  * 3. `held` counts written bytes, so the sender's window keeps the network from outrunning the
  *    disk. With a full buffer, the receiver drops a chunk and requests it again later.
- * 4. A higher term, or a higher index in the same term, replaces the incoming snapshot. Late chunks
- *    of older transfers change nothing. A fully received file is never replaced: verifying a large
- *    one takes long, and under steady writes a newer one always comes.
+ * 4. Another file replaces the incoming one if its term, else its index, else its round is higher.
+ *    Late chunks of older transfers change nothing. A fully received file is never replaced:
+ *    verifying a large one takes long, and under steady writes a newer one always comes.
  * 5. The receiver reports a file only once it is durable and verified. It answers `installed` only
  *    after the caller has installed it, or has found its entries in the log.
  * 6. With the whole file, the receiver answers only while verifying or loading makes progress. The
@@ -118,7 +118,10 @@ function beginIncoming(
 
 function isNewer(chunk: Chunk, receiving: IncomingSnapshot): boolean {
   if (chunk.leaderTerm !== receiving.leaderTerm) return chunk.leaderTerm > receiving.leaderTerm;
-  return chunk.identity.index > receiving.identity.index;
+  const { index } = receiving.identity;
+  if (chunk.identity.index !== index) return chunk.identity.index > index;
+  // The leader has replaced its file by another with the same index. Its rounds only grow.
+  return chunk.round > receiving.round;
 }
 
 function accept(

@@ -1,5 +1,6 @@
 /** Values leave memory for files, and those files meet crashes, new members, damage and full disks. */
 import { expect, test } from 'vitest';
+import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
 import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { startScenario } from '../directed.ts';
@@ -128,6 +129,19 @@ test('the scrub finds a damaged value, and the follower rebuilds without a stop'
   scenario.until(() => scenario.leader() === follower);
   expectJobs(scenario, follower);
   expect(scenario.state(follower)).toBe(state);
+  scenario.finish();
+});
+
+test('an export outlasts a slow transfer, also if slices are rarer than its time to stay', () => {
+  const snapshotSizes = { ...SNAPSHOT_SIZES, chunkBytesMax: 200, windowBytesMax: 200 };
+  const { scenario, leader } = withBacklog(3, { reclaimMs: 300, snapshotSizes });
+  const follower = scenario.follower();
+  scenario.takeFirstSnapshot(leader);
+  scenario.replaceDisk(follower);
+  scenario.until(() => (scenario.replica(follower)?.files.receiving?.acceptedBytes ?? 0) > 0);
+  scenario.stallDisk(follower, 1_500);
+  scenario.until(() => scenario.replica(follower)!.install.lastIndex > 0);
+  expect(scenario.state(leader).values.exportCount).toBe(1);
   scenario.finish();
 });
 

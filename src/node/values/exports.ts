@@ -64,8 +64,10 @@ function* keepExported(
       files.transfers.some((it) => it.file === file) ||
       files.pins.filter((index) => index === file.index).length > 1;
     const keptMs = KEPT_FACTOR * node.config.valueSettleMs;
-    for (let usedAt = node.now; node.now - usedAt < keptMs; yield 'next-slice') {
+    // A reader keeps the export, however long the node has waited for this slice.
+    for (let usedAt = node.now; ; yield 'next-slice') {
       if (isRead()) usedAt = node.now;
+      else if (node.now - usedAt >= keptMs) break;
       else if (!isCurrent(replica, file) || spareDiskBytes(node) < 0) break;
     }
     stepFiles(node, group, { kind: 'exported', file, exported: null });

@@ -26,7 +26,7 @@ export class WaiterOrder {
       probes.sometimes('assumption-probed', isBlocked && !waiter.isProbed && waiter.reads > 0);
       const isNew = wanted !== null && this.#before(waiter).wanted === null;
       if (!isNew || wait.type === TYPE.STREAM || !(isBlocked || isEarly)) continue;
-      this.#checkOffer(waiter, wanted);
+      this.#checkOffer(waiter, wanted, node.connections.micros);
       if (!isEarly || !waiter.isAttempting) continue;
       probes.sometimes('pop-behind-push', true);
       probes.sometimes('pop-behind-push-at-follower', !wanted.route.replica?.raft.leading);
@@ -43,14 +43,16 @@ export class WaiterOrder {
     return this.#seen.get(waiter) ?? UNSEEN;
   }
 
-  #checkOffer(waiter: Waiter, queue: Queue): void {
+  #checkOffer(waiter: Waiter, queue: Queue, micros: number): void {
     for (const older of queue.waiters) {
       if (older === waiter) return;
       if (older.wait.type !== waiter.wait.type || !older.isBlocked) continue;
       const before = this.#before(older);
       const hasTried = older.sentAt !== before.sentAt;
+      // Two turns may read the same time, so a second attempt that was refused at once leaves no trace.
+      const mayHaveTried = hasTried || (older.hasFailedEarly && older.sentAt === micros);
       // One that spans groups gets no offer before its probe has been answered.
-      const isPassed = older.wanted === null && before.wanted === null && !hasTried;
+      const isPassed = older.wanted === null && before.wanted === null && !mayHaveTried;
       if (isPassed && (waiter.isEarly || !older.spansGroups)) {
         violate('delivery', 'an element was offered to a waiter, and not to an older one');
       }

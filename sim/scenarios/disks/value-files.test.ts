@@ -145,6 +145,29 @@ test('an export outlasts a slow transfer, also if slices are rarer than its time
   scenario.finish();
 });
 
+test('the exports of two snapshots with the same index both go after the backup', () => {
+  const { scenario } = withBacklog(1);
+  scenario.takeFirstSnapshot(1);
+  const replica = scenario.replica(1)!;
+  const [first] = replica.files.files;
+  const request = { group: replica.id, index: first!.index };
+  const node = scenario.world.nodes[0]!;
+  const exportNewest = (): void => {
+    scenario.cluster.admin(node, { kind: 'export', ...request });
+    scenario.until(() => replica.files.files[0]!.exported !== null);
+  };
+  scenario.cluster.admin(node, { kind: 'pin', ...request, isPinned: true });
+  exportNewest();
+  replica.saving.freesSpace = true;
+  scenario.snapshot(1);
+  scenario.until(() => replica.files.files[0] !== first);
+  exportNewest();
+  expect(scenario.files(1, '.export')).toHaveLength(2);
+  scenario.cluster.admin(node, { kind: 'pin', ...request, isPinned: false });
+  scenario.until(() => scenario.files(1, '.export').length === 0);
+  scenario.finish();
+});
+
 test('a damaged value is never served: its node stops, and rebuilds at its next start', () => {
   const { scenario, leader, redis } = withBacklog(3, { valueSettleMs: 60_000 });
   scenario.takeFirstSnapshot(leader);

@@ -60,9 +60,11 @@ function* keepExported(
     if (files.files.includes(file)) stepFiles(node, group, { kind: 'unexportable', file });
   } else if (header !== null) {
     stepFiles(node, group, { kind: 'exported', file, exported: { name, header } });
+    // A backup pins the index, and so does each export of a file with that index.
     const isRead = (): boolean =>
       files.transfers.some((it) => it.file === file) ||
-      files.pins.filter((index) => index === file.index).length > 1;
+      files.pins.filter((index) => index === file.index).length >
+        [...replica.exports].filter(({ index }) => index === file.index).length;
     const keptMs = KEPT_FACTOR * node.config.valueSettleMs;
     // A reader keeps the export, however long the node has waited for this slice.
     for (let usedAt = node.now; ; yield 'next-slice') {

@@ -48,7 +48,7 @@ export interface Chunk {
   readonly leaderTerm: Term;
   readonly identity: FileIdentity;
   readonly offset: number;
-  /** Increases each time the sender rewinds, so that it can recognize stale answers. */
+  /** Grows with each start and rewind in a term, so both sides can recognize stale messages. */
   readonly round: number;
   /** An empty chunk at the end of the file polls the receiver's status. */
   readonly data: Uint8Array;

@@ -86,8 +86,8 @@ async function applyOverReleased(kube: ControlPlane, released: string, apply: st
   const before = await settle(kube);
   await assert.rejects(kube.run('deploy/kubernetes/upgrade.sh'), /Apply apex-kv.yaml first/);
   if (apply.endsWith('--server-side')) {
-    const page = readFileSync(join(REPOSITORY, 'docs/operate/kubernetes.md'), 'utf8');
-    await kube.run('sh', '-c', /^kubectl patch .*/m.exec(page)![0]);
+    const changelog = readFileSync(join(REPOSITORY, 'CHANGELOG.md'), 'utf8');
+    await kube.run('sh', '-c', /`(kubectl patch .*?)`/.exec(changelog)![1]!);
   }
   await kube.kubectl(`${apply} -f ${MANIFEST}`);
   await untilObserved(kube);

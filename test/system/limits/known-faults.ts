@@ -34,7 +34,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'script-exhausts-heap',
-    seed: 582,
+    seed: 641,
     finding: /the node ran out of its heap/,
     edits: [
       {
@@ -52,7 +52,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'long-key-stays',
-    seed: 3,
+    seed: 88,
     finding: /DEL .* was refused: .*KEY_TOO_LARGE/,
     edits: [
       {
@@ -64,7 +64,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'long-key-blocks-restore',
-    seed: 3,
+    seed: 88,
     finding: /KEY_TOO_LARGE.*during the restore/s,
     edits: [
       { file: 'src/backup/long-keys.ts', find: 'key.length > KEY_BYTES_MAX', replace: 'false' },

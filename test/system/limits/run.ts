@@ -193,7 +193,7 @@ class Run {
     const error =
       (await subject.insist([
         ['SCRIPT', 'FLUSH'],
-        ['FUNCTION', 'FLUSH'],
+        ...(hasLevel5 ? [['FUNCTION', 'FLUSH']] : []),
       ])) ?? (hasLevel5 ? await sendEtcd(subject.address, [DELETE_ALL]) : null);
     demand(error === null, `the scripts, libraries or etcd's keys cannot be deleted: ${error}`);
     await this.#settle();

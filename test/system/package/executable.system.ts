@@ -93,7 +93,10 @@ async function checkLock(fixture: Fixture, APEX_LIBRARIES: string): Promise<void
   const nodes = (await boot(fixture, outside, { size: 1 })).nodes();
   const locked = (...words: string[]) => kv(outside, 'lock', '--nodes', nodes, 'a', '--', ...words);
   const names = (await locked('env')).match(/^\w+/gm)!.sort();
-  assert.deepEqual(names, ['APEX_LIBRARIES', 'APEX_LOCK_NAME', 'APEX_LOCK_TOKEN', 'PATH']);
+  assert.match(
+    names.join(' '),
+    /^APEX_LIBRARIES APEX_LOCK_NAME APEX_LOCK_RUN_[0-9a-f]{16} APEX_LOCK_TOKEN PATH$/,
+  );
   assert.doesNotMatch(await locked('ls', '-l', '/proc/self/fd'), /memfd/);
   assert.equal(await locked(EXECUTABLE, 'client', nodes, 'PUT', 'b', 'c'), 'OK');
   const maps = await locked('sh', '-c', 'cat /proc/$PPID/maps');

@@ -117,6 +117,8 @@ async function addNode(image: Image): Promise<void> {
   const npm = await pathOf('npm');
   await succeed(['cp', '-aL', join(npm, '../..'), join(image.root, 'usr/local/lib/npm')]);
   cpSync(process.execPath, join(image.root, 'usr/local/bin/node'));
+  const headers = join(process.execPath, '../../include/node');
+  cpSync(headers, join(image.root, 'usr/local/include/node'), { recursive: true });
   await runInside(image, 'ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm');
   await runInside(image, 'apt-get update && apt-get install -y libatomic1');
   // For a registry behind a proxy.

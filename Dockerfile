@@ -13,7 +13,7 @@ FROM node:26-trixie-slim AS build
 # Debian's GCC and CMake are too old, so they come from conda-forge.
 COPY --from=micromamba /bin/micromamba /usr/local/bin/micromamba
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates make \
-  && micromamba create -y -p /opt/toolchain --override-channels -c conda-forge gxx=16 cmake=4.4
+  && micromamba create -y -p /opt/toolchain --override-channels -c conda-forge gxx=16 binutils cmake=4.4
 ENV PATH=/usr/local/bin:/usr/bin:/bin:/opt/toolchain/bin
 WORKDIR /src
 COPY . .

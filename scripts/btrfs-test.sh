@@ -33,6 +33,8 @@ ask() { timeout 60 node src/main.ts --client "127.0.0.1:$port" 2>&1 || true; }
 format() {
   if mountpoint -q "$mounted"; then umount "$mounted"; fi
   mkdir -p "$mounted"
+  # Another test's mount namespace may still hold the old image, and mount would then reuse it.
+  rm -f "$folder/image"
   truncate -s 320M "$folder/image"
   mkfs.btrfs -qf "$folder/image" >/dev/null
   mount -o loop "$folder/image" "$mounted"

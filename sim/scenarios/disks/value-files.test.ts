@@ -145,6 +145,20 @@ test('an export outlasts a slow transfer, also if slices are rarer than its time
   scenario.finish();
 });
 
+test('an export goes while the member that needs it is down', () => {
+  // The export must stay for longer than the pause between two attempts to send it.
+  const { scenario, leader } = withBacklog(3, { valueSettleMs: 1_000 });
+  const follower = scenario.follower();
+  scenario.takeFirstSnapshot(leader);
+  scenario.replaceDisk(follower);
+  scenario.until(() => scenario.files(leader, '.export').length === 1);
+  scenario.powerOff(follower);
+  scenario.until(() => scenario.files(leader, '.export').length === 0);
+  scenario.start(follower);
+  scenario.until(() => (scenario.replica(follower)?.install.lastIndex ?? 0) > 0);
+  scenario.finish();
+});
+
 test('the exports of two snapshots with the same index both go after the backup', () => {
   const { scenario } = withBacklog(1);
   scenario.takeFirstSnapshot(1);

@@ -62,7 +62,7 @@ function* keepExported(
     stepFiles(node, group, { kind: 'exported', file, exported: { name, header } });
     // A backup pins the index, and so does each export of a file with that index.
     const isRead = (): boolean =>
-      files.transfers.some((it) => it.file === file) ||
+      files.transfers.some((it) => it.isHeard && it.file === file) ||
       files.pins.filter((index) => index === file.index).length >
         [...replica.exports].filter(({ index }) => index === file.index).length;
     const keptMs = KEPT_FACTOR * node.config.valueSettleMs;

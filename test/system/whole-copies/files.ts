@@ -30,10 +30,10 @@ const ADVICE = /add (--allow-missing) ([\w,-]+)/;
 const hasProducers = ({ type, value }: Item): boolean =>
   type === 'stream' && /"pids-tracked",[1-9]/.test(value);
 
-/** Redis 7.2 has no expiry of fields, no released entries and no producers. */
+/** Redis 7.2 has no expiry of fields, no released entries and no idempotent XADD. */
 const needsRedis8 = ({ type, value }: Item): boolean =>
   (type === 'hash' && value.includes('{"until":')) ||
-  (type === 'stream' && /"(nacked-count|pids-tracked)",[1-9]/.test(value));
+  (type === 'stream' && /"(nacked-count|idmp-duration)",[1-9]/.test(value));
 
 /**
  * A text export reads how long a pending entry has been idle, so its time is exact only up to the delay of

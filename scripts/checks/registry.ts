@@ -82,7 +82,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },
   // The short size has fixed seeds. The full one has 144 new seeds, and the mutants.
   { name: 'whole-copies', seconds: [40, 620], large: '', hasDeadlines: true },
-  { name: 'secured', seconds: [450, 450], list: 'full', hasDeadlines: true },
+  { name: 'secured', seconds: [450, 450], list: 'full', hasDeadlines: true, programs: KUBERNETES },
   { name: 'peer-secret', seconds: [90, 90], list: 'full', hasDeadlines: true },
   { name: 'cold-redis', seconds: [120, 120], large: '', list: 'full', hasDeadlines: true },
   { name: 'large-file', seconds: [40, 40], large: '', list: 'full', hasDeadlines: true },

@@ -12,7 +12,7 @@ const drawn = Array.from(
 );
 
 test('every seed forms at feature level 7 or 8', () => {
-  expect(new Set(drawn.map(({ featureLevel }) => featureLevel))).toEqual(new Set([7, 8]));
+  expect(new Set(drawn.map(({ featureLevel }) => featureLevel))).toEqual(new Set([7, 8, 9]));
 });
 
 test('most seeds have the settings of a new cluster', () => {

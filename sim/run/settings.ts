@@ -3,7 +3,7 @@
  *
  * Most runs have exactly those of a new cluster, apart from the number of groups. The others are tuned:
  * they have small limits, read leases or other rules, and operators change their settings. Some of those
- * form at the oldest feature level at which a node serves, and faults/level-raises.ts may raise it.
+ * form at an older feature level at which a node serves, and faults/level-raises.ts may raise it.
  */
 import { FEATURE_LEVEL_MAX, SINCE } from '../../src/core/capabilities.ts';
 import { INITIAL_NAMED } from '../../src/core/named-settings.ts';
@@ -13,13 +13,13 @@ import type { Stream } from '../world/streams.ts';
 
 type Settings = typeof DEFAULT_SETTINGS;
 
-/** The feature level of release 0.7.0. */
-const OLDEST_LEVEL = SINCE.lineage;
+/** The feature levels of releases 0.7.0 and 0.8.0. */
+const OLD_LEVELS = [SINCE.lineage, SINCE.valueFiles];
 /** The keys of workloads/redis/queue-clients.ts start with it. */
 export const QUEUE_PREFIX = '{q';
 
 export const TUNED_PERMILLE = 450;
-const OLDEST_LEVEL_PERMILLE = 400;
+const OLD_LEVEL_PERMILLE = 400;
 const READ_LEASES_PERMILLE = 750;
 const LOADING_PERMILLE = 400;
 const QUEUE_PREFIX_PERMILLE = 600;
@@ -34,7 +34,7 @@ const TAG_PATTERNS = 'k1 t:*:';
 const SPREAD_PREFIXES = 'cache: k1 k2 t:b: {b} {c}';
 
 export const drawLevel = (stream: Stream): number =>
-  stream.permille(OLDEST_LEVEL_PERMILLE) ? OLDEST_LEVEL : FEATURE_LEVEL_MAX;
+  stream.permille(OLD_LEVEL_PERMILLE) ? stream.pick(OLD_LEVELS) : FEATURE_LEVEL_MAX;
 
 export const defaultSettings = (groupCount: number): Settings => ({
   ...DEFAULT_SETTINGS,

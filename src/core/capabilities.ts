@@ -8,7 +8,7 @@
  */
 
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = 8;
+export const FEATURE_LEVEL_MAX = 9;
 
 /** A node serves only from this level on. It reads and replays the data of every lower one. */
 export const SERVED_LEVEL_MIN = 7;

@@ -85,7 +85,7 @@ describe('an encoded formation', () => {
         'efcdab8967452301', // table seed
         '01000000 01 00 0000', // one group, durable
         '0000004000000000', // quota: 1 GiB
-        '00000100 08000000', // 65,536 sessions, feature level 8
+        '00000100 09000000', // 65,536 sessions, feature level 9
         '80ee360000000000', // sessions end after an hour
         '0000000400000000', // 64 MiB of session results
         '0200 0000 0000 0000',

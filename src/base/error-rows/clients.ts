@@ -112,7 +112,7 @@ export const REQUESTS = {
   FEATURE_LEVEL_TOO_LOW: notApplied(
     EXIT.ERROR,
     'The cluster runs at a feature level that is too low for this request. docs/operate/upgrades.md says what the raise changes.',
-    'Upgrade every node, then run `kv config set feature-level 8`.',
+    'Upgrade every node, then run `kv config set feature-level 9`.',
   ),
   CROSSSLOT: notApplied(
     EXIT.ERROR,

@@ -159,3 +159,24 @@ test('an empty node without the flag replays the old entries of a raised cluster
   expectRaised(scenario, ALL);
   scenario.finish();
 });
+
+test('a node without its snapshot does not take a refused level in its log for that of its data', () => {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.request((client) => client.put('a', 'a'));
+  const id = scenario.follower();
+  scenario.takeFirstSnapshot(id);
+  scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: SINCE.groups })]);
+  scenario.request((client) => client.put('b', 'b'));
+  scenario.converge();
+  scenario.pass(500);
+  scenario.powerOff(id);
+  for (const { file } of scenario.files(id, '.snapshot')) {
+    file.damage(file.size() - 9, 1, (bytes) => bytes.fill(bytes[0]! ^ 1));
+  }
+  scenario.start(id);
+  scenario.until(() => scenario.replica(id) !== null);
+  expect(scenario.replica(id)!.rebuild).toMatchObject({ code: 'SNAPSHOT_DAMAGED' });
+  expect(loggedLevel(scenario.replica(id)!)).toBe(SINCE.groups);
+  scenario.until(() => scenario.replica(id)!.rebuild === null);
+  scenario.finish();
+});

@@ -2,7 +2,7 @@
  * Data below the lowest served feature level: the node stops, or it raises the level (ADR 0018).
  *
  * 1. A raise cannot be undone, so only `--raise-level` starts one. Without the flag, a node stops if
- *    neither its snapshots nor its log have a served level.
+ *    neither its snapshots nor its log have a served level. If it has lost its state, it first gets one.
  * 2. A raise in the log needs no flag, because an operator has asked for it. It may not be committed,
  *    so the node admits no client until it has applied it. If it is lost, rule 1 applies.
  * 3. The catalog's leader proposes the raise, and the other groups copy it (placement/settings.ts).
@@ -32,8 +32,10 @@ import type { LifecycleView } from './view.ts';
 export function checkStoredLevel(node: LifecycleView): void {
   const { levelMin, raisesLevel } = node.config;
   const level = Math.max(0, ...node.groups.map(loggedLevel));
+  // Without its snapshot, a log shows only a lower bound: apply may have refused the level of an entry.
+  const isKnown = level > 0 && findGroup(node, CATALOG_GROUP)?.rebuild === null;
   if (raisesLevel) node.oldLevel.isRaising = node.groups.some((it) => startsBelow(it, levelMin));
-  else if (level > 0 && level < levelMin) failNode(node, tooOld(level));
+  else if (isKnown && level < levelMin) failNode(node, tooOld(level));
 }
 
 /** Whether the replica's snapshot, or else its first entry, has a lower level. */

@@ -154,11 +154,11 @@ export function leastLevel({ routes, loggedRaise }: LevelView): number {
   return isPending ? level : applied;
 }
 
-/** Finds the last entry of a recovered log that sets a level. */
+/** Finds the entry of a recovered log that sets the highest level. Apply refuses a later one that sets less. */
 export function findLoggedRaise({ raft, store }: Group): ReplicationFields['loggedRaise'] {
   const entries = controlEntriesAfter(raft.log, store.appliedIndex);
-  const entry = entries.findLast((control) => levelSetBy(control) > 0);
-  if (entry === undefined) return null;
+  const entry = entries.toSorted((left, right) => levelSetBy(left) - levelSetBy(right)).at(-1);
+  if (entry === undefined || levelSetBy(entry) === 0) return null;
   return { index: entryIndex(entry), term: entryTerm(entry), level: levelSetBy(entry) };
 }
 

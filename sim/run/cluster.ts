@@ -3,7 +3,7 @@
 import { InvariantViolation } from '../../src/base/assert.ts';
 import type { ClusterId, GroupId, NodeId, StoreId } from '../../src/base/units.ts';
 import { peerFrameCount } from '../../src/core/protocol/peer-frame.ts';
-import type { RaftState } from '../../src/core/raft/state.ts';
+import { currentConfiguration, type RaftState } from '../../src/core/raft/state.ts';
 import { raft } from '../../src/core/raft/step.ts';
 import { CATALOG_GROUP, type Member } from '../../src/core/types.ts';
 import { guaranteedDurability } from '../../src/core/wal/queue.ts';
@@ -22,7 +22,7 @@ import { SessionCheck } from '../check/invariants/exactly-once.ts';
 import { checkTruncatedTail } from '../check/invariants/log-matching.ts';
 import { LogTimeCheck } from '../check/invariants/log-time.ts';
 import { PromotionCheck } from '../check/invariants/member-changes.ts';
-import { checkZones } from '../check/invariants/placement.ts';
+import { ZoneCheck } from '../check/invariants/placement.ts';
 import { checkQueueBounds, noteResults, StormCheck } from '../check/invariants/queue-bounds.ts';
 import { LeaseCheck } from '../check/invariants/read-lease.ts';
 import {
@@ -96,6 +96,7 @@ export class Cluster {
   #allowsDataLoss = false;
   readonly probes: ClusterProbes;
   readonly #online: OnlineCheck;
+  readonly #zones = new ZoneCheck((id) => zoneOf(this.config, id));
   readonly #promotions = new PromotionCheck();
   readonly #leases = new LeaseCheck();
   readonly #waiterOrder = new WaiterOrder();
@@ -376,7 +377,7 @@ export class Cluster {
       const hasStepped = steppedMachines.has(group.raft);
       this.#online.afterTurn(group, state.now, { hasStepped, isStateChecked });
       if (hasStepped && this.config.zones > 1 && group.raft.leading !== null) {
-        checkZones(group, (id) => zoneOf(this.config, id));
+        this.#zones.check(group.id, currentConfiguration(group.raft), state.roster.wanted);
       }
     }
     this.#leases.afterTurn(state);

@@ -1,4 +1,4 @@
-/** A dropped replica may return only after a leader has added it again. */
+/** When a dropped replica may return, and when voters may share a zone. */
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../../src/core/types.ts';
 import {
@@ -8,7 +8,7 @@ import {
   newStoreRecord,
   type Replica,
 } from '../online/records.ts';
-import { checkReturn, noteMembers } from './placement.ts';
+import { checkReturn, noteMembers, ZoneCheck } from './placement.ts';
 
 const DROPPED_AT = { index: 139, term: 4 };
 const BEFORE = { index: 100, term: 4 };
@@ -40,4 +40,24 @@ test.each([
   ['its entry has a higher index in an earlier term', [{ index: 180, term: 3 }]],
 ])('a replica may not return if %s', (_, entries) => {
   expect(() => returnAfter(entries)).toThrow('which no leader has added');
+});
+
+const votersOf = (ids: readonly number[]) =>
+  ({ voters: ids.map((id) => ({ id })), outgoing: [], learners: [] }) as unknown as Configuration;
+
+/** The cluster has these members in turn, in three zones. Group 1 then has these voters. */
+function placeAfter(memberLists: readonly number[][], voters: readonly number[]): void {
+  const zones = new ZoneCheck((id) => `zone-${id % 3}`);
+  for (const ids of memberLists) zones.check(0, votersOf(ids), null);
+  zones.check(1, votersOf(voters), null);
+}
+
+test('voters may share the only zone of a cluster, also once it has got a second one', () => {
+  expect(() => placeAfter([[1], [1, 7]], [1, 7])).not.toThrow();
+  expect(() => placeAfter([[1], [1, 7], [1, 2, 7]], [1, 7])).not.toThrow();
+});
+
+test('a node that came after the second zone may not vote beside another of its own', () => {
+  expect(() => placeAfter([[1], [1, 2], [1, 2, 7]], [1, 7])).toThrow(/two voters in zone zone-1/);
+  expect(() => placeAfter([[1], [1, 7], [1, 2, 4, 7]], [1, 4])).toThrow(/two voters/);
 });

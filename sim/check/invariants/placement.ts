@@ -1,7 +1,7 @@
 /**
  * membership: groups move safely.
  *
- * 1. No group has two voters in one zone, if there are several.
+ * 1. No group has two voters in one zone, unless that was the only zone of the cluster while both were in it.
  * 2. A replica is dropped only at a committed position at which it is no member, and that its log
  *    has not passed. It keeps its term and vote.
  * 3. A dropped replica returns only after a leader has added it again.
@@ -11,20 +11,41 @@ import type { NodeId } from '../../../src/base/units.ts';
 import type { DiskFile } from '../../../src/core/disk.ts';
 import { allMembers, includesMember } from '../../../src/core/members.ts';
 import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
-import { currentConfiguration } from '../../../src/core/raft/state.ts';
+import { lineOf, type MemberRecord } from '../../../src/core/roster/record.ts';
 import { CATALOG_GROUP, type Configuration, type RecoveredGroup } from '../../../src/core/types.ts';
-import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { type LogEnd, nameOf, type Replica } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 import { checkSavedVote } from './one-vote.ts';
 
-/** Call for a leader that has taken a step. */
-export function checkZones({ id, raft }: Group, zoneOf: (node: NodeId) => string): void {
-  const zones = currentConfiguration(raft).voters.map((voter) => zoneOf(voter.id));
-  const shared = zones.find((zone, at) => zone !== '' && zones.indexOf(zone) < at);
-  if (id === CATALOG_GROUP || shared === undefined) return;
-  violate('membership', `group ${id} has two voters in zone ${shared}`);
+/** Rule 1. A cluster ignores its only zone, and separates the replicas some time after it gets a second one. */
+export class ZoneCheck {
+  readonly #zoneOf: (node: NodeId) => string;
+  /** The nodes that have been in a cluster of one zone. */
+  readonly #excused = new Set<NodeId>();
+
+  constructor(zoneOf: (node: NodeId) => string) {
+    this.#zoneOf = zoneOf;
+  }
+
+  /** Call for a leader that has taken a step. `wanted` is the record of members that its node has. */
+  check(group: number, configuration: Configuration, wanted: MemberRecord | null): void {
+    if (group === CATALOG_GROUP) {
+      const staying = allMembers(configuration)
+        .map(({ id }) => id)
+        .filter((id) => wanted === null || lineOf(wanted, id)?.role === 'voter');
+      if (staying.length < 2 || new Set(staying.map(this.#zoneOf)).size > 1) return;
+      for (const id of staying) this.#excused.add(id);
+      return;
+    }
+    const voters = configuration.voters.map(({ id }) => id);
+    for (const id of voters) {
+      const zone = this.#zoneOf(id);
+      const isShared = voters.some((other) => other !== id && this.#zoneOf(other) === zone);
+      if (zone === '' || !isShared || this.#excused.has(id)) continue;
+      violate('membership', `group ${group} has two voters in zone ${zone}`);
+    }
+  }
 }
 
 export function checkDrop({ group, store, raft }: Replica, kept: RecoveredGroup): void {

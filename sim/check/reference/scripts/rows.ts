@@ -110,8 +110,8 @@ function throughLua(reply: Reply): Reply {
   if (typeof reply === 'bigint') return BigInt.asIntN(64, BigInt(Number(reply)));
   if (typeof reply !== 'object' || reply === null || 'simple' in reply) return reply;
   if ('resp2' in reply) return throughLua(reply.resp2);
-  // Only the null array is raw in RESP2.
-  if ('raw' in reply) return null;
+  // In RESP2 only two replies are raw: the null array, and an error in an array, which Lua keeps as a table.
+  if ('raw' in reply) return reply.raw.startsWith('-') ? reply : null;
   if ('members' in reply) return reply.members.map(throughLua);
   return ('pairs' in reply ? reply.pairs.flat() : reply).map(throughLua);
 }

@@ -5,6 +5,7 @@ import { BUDGET_MUTANTS } from './budget.ts';
 import { CANARIES } from './canary.ts';
 import { CLIENT_MUTANTS } from './clients.ts';
 import { COLLECTION_MUTANTS } from './collections.ts';
+import { DATA_FEATURE_MUTANTS } from './data-features.ts';
 import { DIRECT_READ_MUTANTS } from './direct-reads.ts';
 import { ELECTION_MUTANTS } from './election.ts';
 import { ETCD_MUTANTS } from './etcd.ts';
@@ -56,6 +57,7 @@ const BUGS: readonly Mutant[] = [
   ...EVICTION_MUTANTS,
   ...VECTOR_MUTANTS,
   ...MIXED_FEATURE_MUTANTS,
+  ...DATA_FEATURE_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

@@ -101,14 +101,15 @@ interface Options {
   readonly sweep?: SweepName;
 }
 
+const WORLDS = ['any', 'cluster', 'dense', 'swim', 'moves', 'reads'] as const;
 const MUTANT_SEEDS: SeedRange = { first: 1n, last: 200n };
 const JOBS_MAX = 64;
 
 export function parseRequest(args: readonly string[]): Request {
   const options = parseOptions(args);
-  const world = options.world;
-  if (world !== 'cluster' && world !== 'swim' && world !== 'moves' && world !== 'reads') {
-    throw new UsageError(`--world is cluster, swim, moves or reads, not ${world}`);
+  const world = WORLDS.find((name) => name === options.world);
+  if (world === undefined) {
+    throw new UsageError(`--world is dense, cluster, swim, moves or reads, not ${options.world}`);
   }
   const spec: RunSpec = {
     world,
@@ -157,7 +158,11 @@ function newProgram(write: (text: string) => void): Command {
     .option('--nodes <N>', 'number of nodes (members with --world swim)', asCount)
     .option('--groups <G>', 'groups with keys', asCount)
     .option('--faults <a,b>', 'only these classes of faults', (text) => text.split(','))
-    .option('--world <name>', 'cluster, swim, moves or reads', 'cluster')
+    .option(
+      '--world <name>',
+      "dense, cluster, swim, moves or reads; any goes by the seed's number",
+      'any',
+    )
     .option(
       '--mutant <id>',
       'inject a known bug: run one seed, or hunt for a seed that kills it',
@@ -240,7 +245,7 @@ function scheduleRequest(file: ScheduleFile, options: Options): Request {
 function seedTask(seed: string, options: Options): Task {
   const { twice, trace, raftTrace, mutant, story, shrink } = options;
   if (viewsOf(options).length > 1) throw new UsageError(`one of ${VIEWS}`);
-  if (raftTrace !== undefined && options.world !== 'cluster') {
+  if (raftTrace !== undefined && !['any', 'cluster', 'dense'].includes(options.world)) {
     throw new UsageError('--raft-trace is for clusters');
   }
   if ((trace ?? raftTrace) !== undefined && mutant !== undefined) {
@@ -278,11 +283,16 @@ function sweepTask(sweep: SweepName, options: Options): Task {
 
 function checkSpec({ world, nodes, groups, faults }: RunSpec): void {
   const known: readonly string[] = {
+    any: CLUSTER_FAULTS,
     cluster: CLUSTER_FAULTS,
+    dense: [],
     swim: SWIM_FAULTS,
     moves: MOVE_FAULTS,
     reads: READ_FAULTS,
   }[world];
+  if (world === 'dense' && faults !== null) {
+    throw new UsageError('--world dense takes its faults from the seed: no --faults');
+  }
   for (const name of faults ?? []) {
     if (!known.includes(name)) throw new UsageError(`no class of faults ${name}: ${known.join()}`);
   }
@@ -357,10 +367,10 @@ function asMutants(text: string): readonly Mutant[] {
   const killed = first.filter(({ id }) => kills.has(id));
   if (text === 'gate') return killed;
   if (text !== 'short') throw new InvalidArgumentError('Expected short, gate, tier1 or all.');
-  // The world of reads has the checkers of a cluster, but its own workload, which needs a test too.
+  // The worlds of reads and of dense seeds have the checkers of a cluster, but their own workloads, which need a test too.
   const byCheckers = Map.groupBy(
     killed,
-    ({ world, expected }) => `${world === 'reads'} ${expected}`,
+    ({ world, expected }) => `${world === 'reads' || world === 'dense' ? world : ''} ${expected}`,
   );
   return [...byCheckers.values()].map((alike) => alike[0]!);
 }

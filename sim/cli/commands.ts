@@ -1,6 +1,7 @@
 /** The simulator's commands. Each returns the exit code and the `--json` output. */
 import type { Mutant } from '../mutants/mutant.ts';
 import { oldSeedsLast } from '../run/old-seeds.ts';
+import { isDenseSeed } from '../run/sorts.ts';
 import { TraceRecorder } from '../world/trace.ts';
 import { type Answer, EXIT, exitOf, type Print, seedJson } from './answer.ts';
 import type { Request, SeedRange, Task } from './arguments.ts';
@@ -139,7 +140,8 @@ async function manySeeds(
 ): Promise<SeedsAnswer> {
   const startedMs = Date.now();
   const progress = new Progress();
-  const coverage = new Coverage(...worldsOf(spec));
+  // Seed 0 is wide, so it has every world that a seed of the range may have.
+  const coverage = new Coverage(...worldsOf('0', spec));
   const failed: string[] = [];
   const gaveUp: string[] = [];
   const sums = { simulatedMs: 0, events: 0, operations: 0 };
@@ -204,7 +206,7 @@ async function hunt(
   const known = isRecorded ? readKills(killsFile) : new Map<string, string[]>();
   const huntNext = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
-      const seeds = seedsBehind(known.get(mutant.id) ?? [], seedsOf(range));
+      const seeds = seedsBehind(known.get(mutant.id) ?? [], seedsFor(mutant, range));
       const report = await huntMutant(mutant, seeds, { spec, jobs: threads, passing });
       reports.set(mutant.id, report);
       // Record immediately: a hunt takes hours and may be interrupted.
@@ -219,6 +221,10 @@ async function hunt(
   const exitCode = survivors.length === 0 ? EXIT.pass : EXIT.violation;
   return { exitCode, json: mutants.length === 1 ? results[0]! : { mutants: results } };
 }
+
+/** A mutant of the features of data tries only dense seeds. Any other runs every seed in its own world. */
+const seedsFor = ({ world }: Mutant, range: SeedRange): Iterable<string> =>
+  seedsOf(range).filter((seed) => world !== 'dense' || isDenseSeed(seed));
 
 function record({ mutant, killed, seed }: MutantReport, file: string): void {
   if (killed) writeKills(file, withKill(readKills(file), mutant, `${seed}`));

@@ -12,8 +12,10 @@ export class Coverage {
   readonly #stalls = new Map<string, number>();
 
   constructor(...worlds: WorldName[]) {
-    // The world of reads has the probes of a cluster.
-    const covered = worlds.map((world) => (world === 'reads' ? 'cluster' : world));
+    // The worlds of reads and of dense seeds have the probes of a cluster.
+    const covered = worlds.map((world) =>
+      world === 'reads' || world === 'dense' ? 'cluster' : world,
+    );
     this.#names = PROBES.filter((probe) => covered.includes(probe.world)).map(({ name }) => name);
   }
 

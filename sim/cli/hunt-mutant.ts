@@ -9,7 +9,7 @@ import { isTrivial, type Mutant } from '../mutants/mutant.ts';
 import type { SeedRange } from './arguments.ts';
 import { ROOT } from './core-hash.ts';
 import { runInThread, runSeeds } from './pool.ts';
-import { type RunSpec, type SeedReport, seedAsJson, worldsOf } from './report.ts';
+import { type RunSpec, type SeedReport, seedAsJson, worldOf, worldsOf } from './report.ts';
 
 /** A mutant can make a run hang. */
 const SEED_CPU_MS_MAX = 180_000;
@@ -81,7 +81,7 @@ async function passesUnchanged(
   const { passing } = options;
   const isInRange =
     passing !== null && passing.first <= BigInt(seed) && BigInt(seed) <= passing.last;
-  if (isInRange && worldsOf(options.spec).includes(spec.world)) return true;
+  if (isInRange && worldsOf(seed, options.spec).includes(worldOf(seed, spec))) return true;
   const key = JSON.stringify([seed, spec]);
   const run = unchangedRuns.get(key) ?? runInThread({ seed, spec, view: 'none' }, null);
   unchangedRuns.set(key, run);

@@ -1,13 +1,14 @@
 /** Formats reports: one line for a pass, details for a failure. */
 import type { MutantReport } from './hunt-mutant.ts';
-import { type RunSpec, type SeedReport, specFor } from './report.ts';
+import { type RunSpec, type SeedReport, specFor, worldOf } from './report.ts';
 
 const STACK_LINES = 8;
 
 /** The command that runs this seed again. */
 export function replayCommand(seed: string, spec: RunSpec, mutant: string | null): string {
   const flags = [`--seed ${seed}`];
-  if (spec.world !== 'cluster') flags.push(`--world ${spec.world}`);
+  if (worldOf(seed, spec) !== worldOf(seed, { ...spec, world: 'any' }))
+    flags.push(`--world ${spec.world}`);
   if (spec.nodes !== null) flags.push(`--nodes ${spec.nodes}`);
   if (spec.groups !== null) flags.push(`--groups ${spec.groups}`);
   if (spec.faults !== null) flags.push(`--faults ${spec.faults.join()}`);

@@ -1,12 +1,15 @@
 /** A run's parameters and report, as plain values that can pass between threads. */
 
 import { isWholeSchedule, type NemesisFault, type Schedule } from '../run/schedule.ts';
+import { isDenseSeed } from '../run/sorts.ts';
 import type { Stall } from '../run/stall.ts';
 
-export type WorldName = 'cluster' | 'swim' | 'moves' | 'reads';
+/** `cluster` runs a seed as a wide one, and `dense` as a dense one. */
+export type WorldName = 'cluster' | 'dense' | 'swim' | 'moves' | 'reads';
 
 export interface RunSpec {
-  readonly world: WorldName;
+  /** `any`: the seed's number decides between `cluster` and `dense`. */
+  readonly world: WorldName | 'any';
   /** Null: drawn from the seed. */
   readonly nodes: number | null;
   readonly groups: number | null;
@@ -15,8 +18,16 @@ export interface RunSpec {
   readonly schedule: Schedule;
 }
 
-/** A seed of the cluster's world also runs in two others, unless a flag or a schedule narrows it. */
-export function worldsOf({ world, nodes, groups, faults, schedule }: RunSpec): WorldName[] {
+/** The world that a seed runs first. Flags that describe a cluster make it a wide seed. */
+export function worldOf(seed: string, { world, nodes, groups, faults }: RunSpec): WorldName {
+  if (world !== 'any') return world;
+  return isDenseSeed(seed) && (nodes ?? groups ?? faults) === null ? 'dense' : 'cluster';
+}
+
+/** A wide seed also runs in two other worlds, unless a flag or a schedule narrows it. */
+export function worldsOf(seed: string, spec: RunSpec): WorldName[] {
+  const { nodes, groups, faults, schedule } = spec;
+  const world = worldOf(seed, spec);
   const isWhole = (nodes ?? groups ?? faults) === null && isWholeSchedule(schedule);
   return world === 'cluster' && isWhole ? [world, 'moves', 'reads'] : [world];
 }

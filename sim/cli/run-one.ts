@@ -10,7 +10,7 @@ import type { SwimChronicle } from '../swim/chronicle.ts';
 import { SWIM_FAULTS, type SwimFault } from '../swim/plan.ts';
 import { runSwimWorld } from '../swim/world.ts';
 import type { TraceRecorder } from '../world/trace.ts';
-import { type RunSpec, reportWithoutRun, type SeedReport, worldsOf } from './report.ts';
+import { type RunSpec, reportWithoutRun, type SeedReport, worldOf, worldsOf } from './report.ts';
 
 /** Optional observers of a run. */
 export interface Observers {
@@ -31,14 +31,14 @@ export const NO_OBSERVERS: Observers = {
   raftTrace: null,
 };
 
-/** Only the world `cluster` has these parts of a report. */
+/** Only the worlds `cluster` and `dense` have these parts of a report. */
 const NOT_A_CLUSTER = { stall: null, gaveUp: null, strikes: [] };
 
-const RUNS = { cluster: run, swim: runSwim, moves: runMovesOf, reads: runReadsOf };
+const RUNS = { cluster: run, dense: run, swim: runSwim, moves: runMovesOf, reads: runReadsOf };
 
 export function runOne(seed: string, spec: RunSpec, observers: Observers): SeedReport {
   const startedMs = performance.now();
-  const [world, ...others] = worldsOf(spec);
+  const [world, ...others] = worldsOf(seed, spec);
   let report = RUNS[world!](seed, spec, observers);
   for (const next of others) {
     if (report.verdict !== 'pass') break;
@@ -53,7 +53,7 @@ export function runOne(seed: string, spec: RunSpec, observers: Observers): SeedR
 function run(seed: string, spec: RunSpec, observers: Observers): SeedReport {
   const { nodes, groups, faults, schedule } = spec;
   const overrides = { ...NO_OVERRIDES, nodes, groups, faults, schedule };
-  const result = runSeed(seed, { overrides, ...observers });
+  const result = runSeed(seed, { overrides, ...observers }, worldOf(seed, spec) === 'dense');
   const { verdict, checker, message, stack, digest } = result;
   const { simulatedMs, safetyMs, events, operations } = result;
   const fields = { verdict, checker, message, stack, digest };

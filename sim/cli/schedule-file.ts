@@ -4,10 +4,10 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Schedule } from '../run/schedule.ts';
-import type { RunSpec, WorldName } from './report.ts';
+import type { RunSpec } from './report.ts';
 
 export interface ScheduleFile {
-  readonly world: WorldName;
+  readonly world: RunSpec['world'];
   readonly seed: string;
   readonly nodes: number | null;
   readonly groups: number | null;

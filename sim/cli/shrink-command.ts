@@ -6,7 +6,7 @@ import { type Answer, EXIT, exitOf, type Print, seedJson } from './answer.ts';
 import type { Request, Task } from './arguments.ts';
 import { SeedThread } from './pool.ts';
 import { failureText, passLine } from './print.ts';
-import { type RunSpec, type SeedReport, specFor } from './report.ts';
+import { type RunSpec, type SeedReport, specFor, worldOf } from './report.ts';
 import { type ScheduleFile, writeScheduleFile } from './schedule-file.ts';
 import { Shrinker } from './shrink.ts';
 import { type ShrunkRun, shrinkSwim } from './shrink-swim.ts';
@@ -29,7 +29,12 @@ export async function shrinkSeed(
       return { exitCode: exitOf(failed), json: seedJson(failed) };
     }
     const tryOne = (small: RunSpec) => thread.run({ seed, spec: small, view: 'none' });
-    const shrunk = await shrunkRun(failed, specFor(failed, spec), tryOne, print);
+    const shrunk = await shrunkRun(
+      failed,
+      specFor(failed, { ...spec, world: worldOf(seed, spec) }),
+      tryOne,
+      print,
+    );
     const { story } = await thread.run({ seed, spec: shrunk.spec, view: 'story' });
     print(failureText(shrunk.report, spec, mutant?.id ?? null));
     for (const line of story) print(line);
@@ -45,7 +50,8 @@ async function shrunkRun(
   tryOne: (spec: RunSpec) => Promise<SeedReport>,
   print: Print,
 ): Promise<ShrunkRun> {
-  if (spec.world !== 'cluster') return shrinkSwim(failed, spec, tryOne, print);
+  if (spec.world !== 'cluster' && spec.world !== 'dense')
+    return shrinkSwim(failed, spec, tryOne, print);
   const trySchedule = (schedule: Schedule) => tryOne({ ...spec, schedule });
   const { schedule, report, runs } = await new Shrinker(failed, trySchedule, print).shrink();
   return { spec: { ...spec, schedule }, report, runs };

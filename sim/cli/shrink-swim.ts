@@ -14,7 +14,11 @@ export interface ShrunkRun {
   readonly runs: number;
 }
 
-const FAULTS = { cluster: [], swim: SWIM_FAULTS, moves: MOVE_FAULTS, reads: READ_FAULTS };
+const FAULTS: Partial<Record<RunSpec['world'], readonly string[]>> = {
+  swim: SWIM_FAULTS,
+  moves: MOVE_FAULTS,
+  reads: READ_FAULTS,
+};
 const ROUNDS = 2;
 const SIZES = [3, 4, 5, 6, 8, 12, 20, 40];
 /** The fallback for a run that crashed without reporting its size. */
@@ -50,7 +54,7 @@ export async function shrinkSwim(
     for (const size of spec.world === 'swim' ? SIZES : []) {
       if (size >= nodes || (await keeps({ nodes: size }, `${size} members`))) break;
     }
-    for (const fault of FAULTS[spec.world]) {
+    for (const fault of FAULTS[spec.world] ?? []) {
       const { schedule } = small.spec;
       if (schedule.off.includes(fault)) continue;
       await keeps({ schedule: { ...schedule, off: [...schedule.off, fault] } }, `without ${fault}`);

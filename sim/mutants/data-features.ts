@@ -1,7 +1,7 @@
 /** Bugs of one line in the cache, cold values, blocking pops, WATCH and search. */
 import { mutantsOf } from './mutant.ts';
 
-export const DATA_FEATURE_MUTANTS = mutantsOf('cluster', [
+export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   {
     id: 'DATA1',
     tier: 2,

@@ -26,7 +26,8 @@ export interface Mutant {
   /** The row in the catalogue of known bugs. */
   readonly id: string;
   readonly tier: Tier;
-  readonly world: 'cluster' | 'swim' | 'moves' | 'reads';
+  /** A hunt runs its seeds in this world. `dense` is far cheaper than `cluster`, but has few faults. */
+  readonly world: 'cluster' | 'dense' | 'swim' | 'moves' | 'reads';
   readonly edits: readonly Edit[];
   readonly expected: readonly Expected[];
   /** What was wrong, in one sentence. */

@@ -10,7 +10,13 @@ import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
 import { calmWorldConfig, drawWorldConfig, type WorldConfig, withTrail } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
-import { NEMESIS_FAULT_KINDS, type NemesisFaultKind, type Schedule } from './schedule.ts';
+import {
+  NEMESIS_FAULT_KINDS,
+  type NemesisFaultKind,
+  type Schedule,
+  WORKLOADS,
+  type WorkloadName,
+} from './schedule.ts';
 import { defaultSettings, drawTunedSettings, TUNED_PERMILLE } from './settings.ts';
 import { uniformWorld } from './uniform-world.ts';
 
@@ -82,6 +88,9 @@ export interface NemesisConfig {
 }
 
 export interface RunConfig {
+  /** Whether it is the run of a dense seed (dense.ts). */
+  readonly isDense: boolean;
+  readonly workloads: readonly WorkloadName[];
   readonly nodes: number;
   /** So many nodes form the cluster, and an operator changes the members. Null: all, for good. */
   readonly founders: number | null;
@@ -144,6 +153,8 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const drawnWorld = isUniform ? uniformWorld() : world;
   const keepsTrail = streams.stream('trail').permille(TRAIL_PERMILLE);
   const config: RunConfig = {
+    isDense: false,
+    workloads: WORKLOADS.filter((name) => name !== 'connections'),
     nodes: size,
     founders: null,
     zones: 0,
@@ -179,7 +190,6 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   return overrides.faults === null ? full : restrict(full, overrides.faults);
 }
 
-const VALUE_FILES_PERMILLE = 600;
 /** Authors make commands longer, so the other seeds also have entries without them. */
 const TRAIL_PERMILLE = 300;
 const SET_BACK_PERMILLE = 250;
@@ -316,18 +326,15 @@ function drawEntryMemory(stream: Stream) {
   };
 }
 
-/** In most seeds, values leave memory. Each start of a node then draws its own budget (cluster.ts). */
-export function withValueFiles(config: RunConfig, stream: Stream): RunConfig {
-  if (!stream.permille(VALUE_FILES_PERMILLE)) return config;
-  const node = {
-    ...config.node,
+/** With these knobs values leave memory. Each start of a node then draws its own budget (cluster.ts). */
+export function drawValueFiles(stream: Stream) {
+  return {
     storeMemoryBytesMax: 0,
     coldValueBytesMin: stream.pick([8, 8, 24, 64, NODE_DEFAULTS.coldValueBytesMin]),
     valueFileBytes: stream.pick([16_384, 65_536, 262_144]),
     valueBatchBytes: stream.pick([8_192, 32_768]),
     valueSettleMs: stream.pick([100, 1_000]),
   };
-  return { ...config, node };
 }
 
 /** The few scripts of a run would seldom be sampled at the default, and never fill a follower's memory. */

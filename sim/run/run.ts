@@ -5,13 +5,12 @@
  *    budget of time and of events, so that all seeds cost about the same.
  * 2. Liveness: faults end for all nodes, or for a core of them (core.ts). They must converge and
  *    serve a read of every key and some writes in time, unless stall.ts proves that they cannot.
- * 3. In some runs, the final scenarios (sim/scenarios/final/all.ts) inject one fault at a time.
+ * 3. In some wide seeds, the final scenarios (sim/scenarios/final/all.ts) inject one fault at a time.
  * 4. The cluster evicts without a scope, and may flush all keys (closing.ts).
  * 5. The history must be linearizable.
  */
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import type { GroupId, NodeId } from '../../src/base/units.ts';
-import { SINCE } from '../../src/core/capabilities.ts';
 import { allMembers } from '../../src/core/members.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { checkLinearizable, type Limits } from '../check/linearizable/check.ts';
@@ -26,41 +25,22 @@ import { changePolicy } from '../faults/ring.ts';
 import { SetBackFaults } from '../faults/set-back-faults.ts';
 import { runFinalScenarios } from '../scenarios/final/all.ts';
 import { Scenario } from '../scenarios/scenario.ts';
-import { startCombinedFeatures } from '../workloads/entries/combined-features.ts';
-import { EdgeCaseCommands } from '../workloads/entries/edge-case-commands.ts';
-import { ExpiringKeys } from '../workloads/entries/expiring-keys.ts';
-import { MixedFeatures } from '../workloads/entries/mixed-features.ts';
-import { startSearchIndexes } from '../workloads/entries/search-indexes.ts';
-import { EtcdClients } from '../workloads/etcd/clients.ts';
-import { Bursts } from '../workloads/native/bursts.ts';
-import { CallClient } from '../workloads/native/call-client.ts';
 import type { SimulatedClient } from '../workloads/native/client.ts';
 import { IsolatedReader } from '../workloads/native/isolated-reader.ts';
-import { MalformedClients } from '../workloads/native/malformed-requests.ts';
-import { SearchClient } from '../workloads/native/search-client.ts';
-import { TransactionClient } from '../workloads/native/transaction-client.ts';
-import { CacheClients } from '../workloads/redis/cache-clients.ts';
-import { HeavyClients } from '../workloads/redis/heavy-clients.ts';
-import { PubSubClients } from '../workloads/redis/pubsub-clients.ts';
-import { QueueClients } from '../workloads/redis/queue-clients.ts';
-import { RedisClient } from '../workloads/redis/redis-client.ts';
-import { SettingsClient } from '../workloads/redis/settings-client.ts';
-import { SpanningClient } from '../workloads/redis/spanning-clients.ts';
-import { UserClients } from '../workloads/redis/user-clients.ts';
-import { WatchClients } from '../workloads/redis/watch-clients.ts';
 import type { Failure } from '../world/faults.ts';
 import { withPurityGuards } from '../world/purity.ts';
-import { type Stream, Streams } from '../world/streams.ts';
+import type { Stream } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
 import type { Chronicle } from './chronicle.ts';
-import { closeRun } from './closing.ts';
 import type { Cluster, RaftTraceSink } from './cluster.ts';
-import { drawRunConfig, type RunConfig, type RunOverrides, withValueFiles } from './config.ts';
+import type { RunConfig, RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { hasConverged } from './liveness.ts';
 import { hasAllStores, isRing, mayWipe, newestLeader } from './membership.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
+import { configOfSeed } from './seed-config.ts';
 import { restartMisread, type Stall, whyStalled } from './stall.ts';
+import { Workloads } from './workloads.ts';
 
 export interface RunResult {
   readonly seed: string;
@@ -101,26 +81,12 @@ export const NO_OVERRIDES: RunOverrides = {
   schedule: WHOLE_SCHEDULE,
 };
 
-export function runSeed(seed: string, options: RunOptions): RunResult {
-  const streams = new Streams(seed);
-  const drawn = drawRunConfig(streams, options.overrides);
-  const config = withValueFiles(drawn, streams.stream('value-files'));
-  return new Run(seed, config, options).run();
+export function runSeed(seed: string, options: RunOptions, isDense = false): RunResult {
+  return new Run(seed, configOfSeed(seed, isDense, options.overrides), options).run();
 }
 
 /** If a key needs more, the run passes with `gaveUp`. The online checks and the oracle still cover it. */
 const LIMITS: Limits = { stepsMax: 1_000_000, configurationsMax: 500_000, expired: () => false };
-
-/** Mean intervals between a client's transactions. 0: the run has none. */
-const TRANSACTION_INTERVALS_MS = [0, 40, 150, 400];
-/** The same for CALLs, and for Redis clients. */
-const CALL_INTERVALS_MS = [0, 60, 200, 500];
-const REDIS_INTERVALS_MS = [0, 15, 60, 200];
-
-const READING_INTERVALS_MS = [20, 60, 150];
-
-/** A native client that nearly always reads, so that a node's reader answers it. */
-const READING = { weights: [30, 0, 1, 1, 0, 0, 0], pipeline: 3, thinkMs: 50 };
 
 const SLICE_US = 100_000;
 /** Three voters can lose one, regardless of learners. */
@@ -136,34 +102,15 @@ const COMPLETED_MIN = 2 * PROBES_MIN;
 
 type Verdict = Pick<Failure, 'checker' | 'message' | 'stack'>;
 
-/** Clients that draw their own pace. `finish` checks what they have seen, once the faults have ended. */
-interface Workload {
-  start(): void;
-  end(): void;
-  finish?(isLive: boolean): void;
-}
-
 class Run {
   readonly #seed: string;
   readonly #config: RunConfig;
   readonly #cluster: Cluster;
   readonly #scenario: Scenario;
   readonly #nemesis: Nemesis;
-  readonly #expiring: ExpiringKeys;
   readonly #removals: Removals;
   readonly #operator: Operator;
-  readonly #edgeCases: EdgeCaseCommands;
-  readonly #bursts: Bursts;
-  readonly #mixed: MixedFeatures;
-  readonly #cache: CacheClients;
-  /** They start, end and finish in this order, which a seed's course depends on. */
-  readonly #workloads: readonly Workload[];
-  readonly #malformed: MalformedClients;
-  readonly #transactions: readonly TransactionClient[];
-  readonly #calls: CallClient;
-  readonly #redis: readonly RedisClient[];
-  readonly #redisReader: RedisClient;
-  readonly #lockWatchers: readonly RedisClient[];
+  readonly #workloads: Workloads;
   #verdict: Verdict | null = null;
   #safetyMs: number | null = null;
   /** Whether the user chose the fault classes. */
@@ -186,57 +133,9 @@ class Run {
     this.#core = this.#cluster.world.nodes;
     this.#cluster.isAtlasComplete = true;
     const { world } = this.#cluster;
-    this.#expiring = new ExpiringKeys(this.#cluster, this.#scenario.history);
     this.#removals = new Removals(this.#cluster);
     this.#operator = new Operator(this.#scenario);
-    const mayOwn = (session: number) =>
-      [...this.#scenario.workload, this.#calls].some((client) => client.mayOwn(session));
-    this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
-    this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
-    this.#mixed = new MixedFeatures(this.#scenario);
-    this.#cache = new CacheClients(this.#scenario);
-    const queues = new QueueClients(this.#scenario);
-    this.#workloads = [
-      new HeavyClients(world, this.#scenario.reachable),
-      new PubSubClients(this.#scenario),
-      ...(config.workload.clients > 0 ? [queues, new QueueClients(this.#scenario, queues)] : []),
-      ...(config.isTuned ? [new SettingsClient(this.#scenario)] : []),
-      this.#cache,
-      this.#mixed,
-      new WatchClients(this.#scenario),
-      new EtcdClients(this.#scenario),
-      new SpanningClient(this.#scenario, 's0'),
-      new UserClients(this.#scenario),
-      new SearchClient(this.#scenario, 'f0'),
-    ];
-    const { connectionsMax } = config.node.limits;
-    this.#malformed = new MalformedClients({
-      world,
-      nodes: this.#scenario.reachable,
-      connectionsMax,
-    });
-    const checked = { cluster: this.#cluster, nodes: this.#scenario.reachable, mayFlush: false };
-    this.#transactions = ['x0', 'x1'].map((name) => new TransactionClient({ name, ...checked }));
-    this.#calls = new CallClient({ name: 'y0', ...checked });
-    const redisClient = (name: string, isReading: boolean, watchesLocks = false): RedisClient => {
-      const { reachable: nodes, history } = this.#scenario;
-      const nextOrder = (): number => this.#scenario.nextOrder();
-      return new RedisClient({
-        name,
-        cluster: this.#cluster,
-        nodes,
-        history,
-        nextOrder,
-        isReading,
-        watchesLocks,
-      });
-    };
-    this.#redis = ['r0', 'r1'].map((name) => redisClient(name, false));
-    this.#redisReader = redisClient('r2', true);
-    const seesAbsence = config.node.settings.featureLevel >= SINCE.watchedAbsence;
-    this.#lockWatchers = (seesAbsence ? ['r3', 'r4'] : []).map((it) =>
-      redisClient(it, false, true),
-    );
+    this.#workloads = new Workloads(this.#scenario);
     world.scheduler.recorder = options.recorder;
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
     const setBacks = new SetBackFaults(this.#cluster, () => this.#nemesis.isOver);
@@ -257,16 +156,6 @@ class Run {
     if (options.chronicle !== null) this.#cluster.recordTo(options.chronicle);
     if (options.raftTrace !== null) this.#cluster.traceRaft(options.raftTrace);
     this.#cluster.onPromise = (node) => this.#nemesis.promised(node);
-    for (let n = 0; n < config.workload.clients; n++)
-      this.#scenario.workload.push(this.#scenario.randomClient(`c${n}`));
-    if (this.#hasReadingClients()) {
-      this.#scenario.workload.push(this.#scenario.randomClient('g0', READING));
-    }
-  }
-
-  /** With several groups, readers get no loans. */
-  #hasReadingClients(): boolean {
-    return this.#config.node.settings.groupCount === 1 && this.#config.workload.clients > 1;
   }
 
   #wipe(node: NodeId): boolean {
@@ -327,40 +216,23 @@ class Run {
   #phases(): void {
     const { world } = this.#cluster;
     world.startAll();
-    for (const client of this.#scenario.workload) client.start();
-    this.#expiring.start(this.#config.workload.expiringMs);
+    this.#workloads.start();
     if (!isRing(this.#cluster)) this.#removals.start(this.#config.nemesis.reconfigureMs);
     this.#operator.start();
-    this.#edgeCases.start(this.#config.workload.roughMs);
-    this.#edgeCases.startScripts();
-    startCombinedFeatures(this.#cluster, () => this.#nemesis.isOver);
-    startSearchIndexes(this.#cluster, () => this.#nemesis.isOver);
-    this.#bursts.start(this.#config.workload.burstMs);
-    for (const workload of this.#workloads) workload.start();
-    this.#malformed.start(this.#config.workload.rudeMs);
-    const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
-    for (const client of this.#transactions) client.start(transactionMs);
-    this.#calls.start(world.streams.stream('calls').pick(CALL_INTERVALS_MS));
     startLevelRaises(this.#cluster, () => this.#nemesis.isOver);
-    const redisMs = world.streams.stream('redis').pick(REDIS_INTERVALS_MS);
-    for (const client of [...this.#redis, ...this.#lockWatchers]) client.start(redisMs);
-    const readingMs = world.streams.stream('reading').pick(READING_INTERVALS_MS);
-    if (this.#hasReadingClients()) this.#redisReader.start(readingMs);
     this.#nemesis.start();
     this.#runSafety();
     this.#safetyMs = world.elapsedMs();
     this.#heal();
     this.#awaitLiveness();
     this.#operator.end();
-    for (const workload of this.#workloads) workload.finish?.(this.#stall === null);
+    this.#workloads.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
     // They need every node to hold every key.
-    if (this.#cluster.lost.size === 0 && !isRing(this.#cluster)) runFinalScenarios(this.#scenario);
+    const isWhole = this.#cluster.lost.size === 0 && !isRing(this.#cluster);
+    if (isWhole && !this.#config.isDense) runFinalScenarios(this.#scenario);
     this.#cluster.checkFullStates();
-    if (this.#stall === null) {
-      closeRun(this.#scenario, this.#mixed, this.#cache);
-      this.#cluster.checkFullStates();
-    }
+    if (this.#stall === null && this.#workloads.close()) this.#cluster.checkFullStates();
     this.#checkHistory();
   }
 
@@ -386,15 +258,9 @@ class Run {
       (node) => !core.includes(node) && this.#nemesis.happens('abandon'),
     );
     this.#nemesis.isOver = true;
-    this.#expiring.isOver = true;
     this.#removals.isOver = true;
     this.#operator.restore();
-    this.#edgeCases.isOver = true;
-    this.#bursts.end();
-    for (const workload of this.#workloads) workload.end();
-    this.#malformed.end();
-    for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
-    for (const client of [this.#redisReader, ...this.#lockWatchers]) client.end();
+    this.#workloads.end();
     world.calm();
     world.net.heal();
     for (const node of lost) this.#cluster.lost.add(node);
@@ -469,12 +335,13 @@ class Run {
     if (this.#isShrunk) return true;
     const faults = Object.keys(this.#cluster.world.faults.summary());
     return (
-      this.#scenario.history.completed >= COMPLETED_MIN && (this.#isChosen || faults.length > 0)
+      this.#scenario.history.completed >= COMPLETED_MIN &&
+      (this.#isChosen || this.#config.isDense || faults.length > 0)
     );
   }
 
   #result(): RunResult {
-    const { world } = this.#cluster;
+    const { world, history } = this.#scenario;
     return {
       seed: this.#seed,
       ...this.#outcome(),
@@ -482,10 +349,7 @@ class Run {
       simulatedMs: world.elapsedMs(),
       safetyMs: this.#safetyMs ?? world.elapsedMs() + 1,
       events: world.scheduler.events(),
-      operations: [this.#bursts, this.#calls, ...this.#transactions].reduce(
-        (sum, { served }) => sum + served,
-        this.#scenario.history.completed + this.#scenario.history.staleReads,
-      ),
+      operations: this.#workloads.served + history.completed + history.staleReads,
       faults: world.faults.summary(),
       probes: this.#cluster.probes.summary(world.faults.summary()),
       stall: this.#stall,

@@ -6,7 +6,7 @@
  * cluster's reaction.
  */
 export interface Schedule {
-  /** Disabled fault classes (sim/world/config.ts) and kinds of nemesis faults. */
+  /** Disabled fault classes (sim/world/config.ts), kinds of nemesis faults, workloads and features of nodes. */
   readonly off: readonly string[];
   /** The faults that happen, among the enabled kinds. Null: all. */
   readonly strikes: readonly string[] | null;
@@ -30,6 +30,14 @@ export const isWholeSchedule = (schedule: Schedule): boolean =>
   [schedule.strikes, schedule.clients, schedule.keys, schedule.safetyMs].every(
     (limit) => limit === null,
   );
+
+/** workloads.ts has their clients. Only dense seeds have the last. */
+// biome-ignore format: a list
+export const WORKLOADS = [
+  'registers', 'locks', 'edge-cases', 'scripts', 'mixed', 'search', 'floods', 'pubsub', 'queues', 'settings',
+  'cache', 'watches', 'etcd', 'spanning', 'users', 'transactions', 'calls', 'closing', 'connections',
+] as const;
+export type WorkloadName = (typeof WORKLOADS)[number];
 
 export const NEMESIS_FAULT_KINDS = [
   'crash',

@@ -42,9 +42,12 @@ export class Journal {
     };
   }
 
+  allChangesOf(revision: number): Iterable<Noted> {
+    return this.#revisions.get(revision)?.keys.values() ?? [];
+  }
+
   changesOf(revision: number, database: number): Noted[] {
-    const keys = this.#revisions.get(revision)?.keys.values() ?? [];
-    return [...keys].filter((noted) => noted.database === database);
+    return [...this.allChangesOf(revision)].filter((noted) => noted.database === database);
   }
 
   /** Whether an older key of the database has outlived a revision that changed the database. */

@@ -53,14 +53,15 @@ const FUNCTION_CALLS = [
 ];
 const MAIN_VERSIONS = LIBRARIES.filter(({ name }) => name === 'main');
 
-export function startCombinedFeatures(cluster: Cluster, isOver: () => boolean): void {
+/** `haste` multiplies the rate and the number of the rounds. */
+export function startCombinedFeatures(cluster: Cluster, isOver: () => boolean, haste = 1): void {
   const { scheduler, streams } = cluster.world;
   const stream = streams.stream('combined');
   const timing = { scheduler, kind: COMBINED_EVENT, stream };
-  let roundsLeft = ROUNDS_MAX;
+  let roundsLeft = ROUNDS_MAX * haste;
   /** Each group's revision at its last round. A group that commits nothing uses up no more rounds. */
   const revisions = new Map<GroupId, number>();
-  recur({ ...timing, meanMs: ROUND_MS }, () => {
+  recur({ ...timing, meanMs: ROUND_MS / haste }, () => {
     if (isOver() || roundsLeft === 0) return 'over';
     const group = drawDataGroup(cluster, stream);
     const propose = (draw: (setting: CallSetting) => DrawnCall): boolean =>

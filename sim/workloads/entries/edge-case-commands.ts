@@ -83,15 +83,15 @@ export class EdgeCaseCommands {
     });
   }
 
-  /** Scripts under any rights, on the keys of the clients that send calls. */
-  startScripts(): void {
+  /** Scripts under any rights, on the keys of the clients that send calls. `haste` multiplies their rate and their number. */
+  startScripts(haste = 1): void {
     const { world, config } = this.#cluster;
     const stream = world.streams.stream('scripts');
     const mix = scriptMixOf(config.node.settings);
-    const meanMs = mix === NO_SCRIPTS ? 0 : stream.pick(SCRIPT_INTERVALS_MS);
+    const meanMs = mix === NO_SCRIPTS ? 0 : stream.pick(SCRIPT_INTERVALS_MS) / haste;
     const naming = world.streams.stream('command-rules');
     const namingPermille = naming.pick([0, 0, 0, 400]);
-    let left = SCRIPT_CALLS_MAX;
+    let left = SCRIPT_CALLS_MAX * haste;
     recur({ scheduler: world.scheduler, kind: ROUGH_EVENT, stream, meanMs }, () => {
       if (this.isOver || left === 0) return 'over';
       proposeDrawn(this.#cluster, drawDataGroup(this.#cluster, stream), (_, wall) => {

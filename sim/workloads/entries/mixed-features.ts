@@ -82,10 +82,12 @@ export class MixedFeatures {
     this.#stream = scenario.world.streams.stream('mixed');
   }
 
-  start(): void {
+  /** `haste` multiplies the rate and the number of the rounds. */
+  start(haste = 1): void {
+    this.#roundsLeft *= haste;
     const { world, cluster } = this.#scenario;
     const timing = { scheduler: world.scheduler, kind: MIXED_EVENT, stream: this.#stream };
-    recur({ ...timing, meanMs: ROUND_MS }, () => {
+    recur({ ...timing, meanMs: ROUND_MS / haste }, () => {
       if (this.#roundsLeft === 0) return 'over';
       const round = this.#drawRound();
       const group = this.#scenario.groupOf(round.prefix);

@@ -28,15 +28,16 @@ function encodeList(stream: Stream, templates: readonly string[]): Uint8Array {
   return encodeCommand({ operation: OPERATION.COMMANDS, value: encodeCommandList(commands) });
 }
 
-export function startSearchIndexes(cluster: Cluster, isOver: () => boolean): void {
+/** `haste` multiplies the rate and the number of the entries. */
+export function startSearchIndexes(cluster: Cluster, isOver: () => boolean, haste = 1): void {
   const { settings } = cluster.config.node;
   const { scheduler, streams } = cluster.world;
   const stream = streams.stream('search');
   const group = ringOf(settings).groupOfPrefix(bytesOf(SEARCH_TAG));
   if (group === null) return;
   let requests = 0;
-  recur({ scheduler, kind: SEARCH_EVENT, stream, meanMs: MEAN_MS }, () => {
-    if (isOver() || requests === REQUESTS_MAX) return 'over';
+  recur({ scheduler, kind: SEARCH_EVENT, stream, meanMs: MEAN_MS / haste }, () => {
+    if (isOver() || requests === REQUESTS_MAX * haste) return 'over';
     const drawn = Array.from({ length: stream.pick([1, 1, 2, 5]) }, () => drawTemplate(stream));
     const templates = requests % 20 === 3 ? [...CREATIONS, ...drawn] : drawn;
     if (proposeDrawn(cluster, group, () => [encodeList(stream, templates)])) requests++;

@@ -99,7 +99,7 @@ export class CallClient {
   /** Sends about every `meanMs`. 0: never. */
   start(meanMs: number): void {
     const isBusy = this.#isGrowing || BUSY_FAVOURITES.includes(this.#favourite);
-    this.#pipeline.start(isBusy && meanMs > 0 ? GROWING_MS : meanMs);
+    this.#pipeline.start(isBusy ? Math.min(GROWING_MS, meanMs) : meanMs);
   }
 
   end(): void {

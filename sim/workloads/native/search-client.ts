@@ -46,6 +46,7 @@ export class SearchClient {
   readonly #name: string;
   readonly #stream: Stream;
   #pipeline: Pipeline | null = null;
+  #haste = 1;
   #count = 0;
   #served = 0;
   #lacksIndex = true;
@@ -60,12 +61,13 @@ export class SearchClient {
     this.#stream = scenario.world.streams.stream(`searches:${name}`);
   }
 
-  /** After a refusal it pauses, so that an outage does not use up its requests. */
-  start(): void {
+  /** After a refusal it pauses, so that an outage does not use up its requests. `haste` multiplies their rate and their number. */
+  start(haste = 1): void {
+    this.#haste = haste;
     const { scheduler } = this.#scenario.world;
-    recur({ scheduler, kind: SEARCH_EVENT, stream: this.#stream, meanMs: PAUSE_MS }, () => {
+    recur({ scheduler, kind: SEARCH_EVENT, stream: this.#stream, meanMs: PAUSE_MS / haste }, () => {
       if (this.#isOver) return 'over';
-      if (this.#served >= CALLS_MAX) this.end();
+      if (this.#served >= CALLS_MAX * haste) this.end();
       else if (this.#pipeline === null) this.#connect();
       else if (this.#isRefused) this.#disconnect();
       return 'again';
@@ -143,7 +145,7 @@ export class SearchClient {
     const { cluster } = this.#scenario;
     const options = { name: this.#name, cluster, nodes, mayFlush: false };
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
-    this.#pipeline.start(this.#onlyReads ? READING_MS : INTERVAL_MS);
+    this.#pipeline.start(this.#onlyReads ? READING_MS : INTERVAL_MS / this.#haste);
     this.#isRefused = false;
   }
 

@@ -44,6 +44,16 @@ export class Caller {
     this.connection.send(encodeCommands([words]));
   }
 
+  /** Sends the commands in one piece. */
+  sendAll(
+    commands: readonly (readonly string[])[],
+    handle: (words: readonly string[], reply: RespReply) => void = () => {},
+  ): void {
+    const sentUs = this.#scenario.nowUs();
+    for (const words of commands) this.#waiting.push({ sentUs, handle: (it) => handle(words, it) });
+    this.connection.send(encodeCommands(commands));
+  }
+
   disconnect(): void {
     this.connection.close(false);
   }

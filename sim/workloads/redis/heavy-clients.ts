@@ -102,10 +102,10 @@ export class HeavyClients {
     this.#stream = world.streams.stream('heavy');
   }
 
-  start(): void {
+  start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
     const { scheduler } = this.#world;
     const stream = this.#stream;
-    recur({ scheduler, kind: HEAVY_EVENT, stream, meanMs: stream.pick(INTERVALS_MS) }, () => {
+    recur({ scheduler, kind: HEAVY_EVENT, stream, meanMs }, () => {
       if (this.#isOver || this.#count === PIPELINES_MAX) return 'over';
       if (this.#current?.isClosed === false) return 'again';
       // The tag puts all keys into one group.

@@ -50,10 +50,10 @@ export class UserClients {
     this.#stream = scenario.world.streams.stream('users');
   }
 
-  start(): void {
+  start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
     const { scheduler } = this.#scenario.world;
     const stream = this.#stream;
-    recur({ scheduler, kind: USER_EVENT, stream, meanMs: stream.pick(INTERVALS_MS) }, () => {
+    recur({ scheduler, kind: USER_EVENT, stream, meanMs }, () => {
       if (this.#requestsLeft <= 0) return 'over';
       this.#act(stream.below(this.#clients.length));
       return 'again';

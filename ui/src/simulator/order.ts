@@ -47,6 +47,7 @@ export function parametersOfFile(text: string): Record<string, string | null> | 
   }
   if (file.world === 'moves') return 'This page shows one cluster; replay moves with --story';
   if (file.world === 'reads') return 'This page shows the first cluster; replay reads with --story';
+  if (file.world === 'dense') return 'This page shows wide seeds; replay dense ones with --story';
   if (file.world === 'swim') return 'This page shows clusters; replay SWIM runs with --story';
   const [nodes = null, groups = null, faults = null] = [file.nodes, file.groups, file.faults].map(
     (each) => each?.toString(),

@@ -1,0 +1,41 @@
+/** The configuration of a seed's run: what its sort draws, without what a schedule has turned off. */
+import { NODE_DEFAULTS } from '../../src/node/config.ts';
+import { Streams } from '../world/streams.ts';
+import {
+  drawRunConfig,
+  drawValueFiles,
+  type NodeKnobs,
+  type RunConfig,
+  type RunOverrides,
+} from './config.ts';
+import { drawDenseConfig } from './dense.ts';
+
+const VALUE_FILES_PERMILLE = 600;
+
+const defaultsOf = (...names: (keyof typeof NODE_DEFAULTS)[]): Partial<NodeKnobs> =>
+  Object.fromEntries(names.map((name) => [name, NODE_DEFAULTS[name]]));
+
+/** What nodes do only under small limits, and the knobs under which they do not. A failure that needs one points at its code. */
+export const NODE_FEATURES: Readonly<Record<string, Partial<NodeKnobs>>> = {
+  'cold-values': defaultsOf('storeMemoryBytesMax'),
+  'paused-commands': defaultsOf('turnWorkMax'),
+  'frequent-snapshots': defaultsOf('snapshotLogBytes', 'snapshotLogEntries', 'snapshotLogWork'),
+};
+
+export function configOfSeed(seed: string, isDense: boolean, overrides: RunOverrides): RunConfig {
+  const streams = new Streams(seed);
+  const drawn = isDense ? drawDenseConfig(seed, streams, overrides) : drawWide(streams, overrides);
+  const { off, clients } = overrides.schedule;
+  const node = { ...drawn.node };
+  for (const name of off) Object.assign(node, NODE_FEATURES[name]);
+  const isOn = (name: string): boolean =>
+    !off.includes(name) && (name !== 'queues' || clients !== 0);
+  return { ...drawn, node, workloads: drawn.workloads.filter(isOn) };
+}
+
+function drawWide(streams: Streams, overrides: RunOverrides): RunConfig {
+  const config = drawRunConfig(streams, overrides);
+  const stream = streams.stream('value-files');
+  if (!stream.permille(VALUE_FILES_PERMILLE)) return config;
+  return { ...config, node: { ...config.node, ...drawValueFiles(stream) } };
+}

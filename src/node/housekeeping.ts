@@ -220,7 +220,7 @@ export function isNodeSteady(node: NodeState): boolean {
   if (catalog === null || catalog.raft.leader === NOBODY) return false;
   // Until then the settings and the users may be out of date.
   if (catalog.store.appliedTerm !== catalog.raft.currentTerm) return false;
-  return areUsersSettled(node) && isThrottleIdle(node);
+  return !node.connections.outage.isStarting && areUsersSettled(node) && isThrottleIdle(node);
 }
 
 /** Rule 4, for the groups that are awake. The others have no work before their timers. */

@@ -14,6 +14,7 @@ import { hasSeveralGroups } from './common.ts';
 import { renewMandate } from './direct/mandate.ts';
 import { askForReader, permitReads, reopenGate } from './direct/step.ts';
 import { moveEntries, takeReads } from './entries/step.ts';
+import { followReadiness } from './etcd/readiness.ts';
 import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
@@ -108,6 +109,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
     followUsers(node); // put changed users into effect
     followMembers(node); // and changed members
     followOutage(node); // choose the error word for outages
+    followReadiness(node); // let gRPC's clients connect only if their calls can start
   }
   permitReads(node); // tell the reader what it may answer
 

@@ -320,6 +320,10 @@ export class ProtocolOut {
     });
   }
 
+  takesClients(): boolean {
+    return !this.call.server.status().isCutOff;
+  }
+
   /** Call it after each request, and after other input that was consumed. */
   charge(): void {
     const { requests } = this;

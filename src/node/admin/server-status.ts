@@ -68,7 +68,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     isDurable: (first?.store.settings?.durability ?? 'unsafe') !== 'unsafe',
     appliedIndex: first?.store.appliedIndex ?? 0,
     isLoading: node.phase !== 'serving' || (outage.isStarting && outage.saysLoading),
-    isCutOff: isCutOff(node),
+    isCutOff: outage.isStarting || isCutOff(node),
     leaderSilenceMs: node.leaderContactAt === null ? null : node.now - node.leaderContactAt,
     incompleteness: () => incompletenessAt(node),
     holdings: () => holdingsAt(node),

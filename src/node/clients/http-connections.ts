@@ -6,6 +6,9 @@
  * 2. The connections with output share a turn's budget.
  * 3. Queued messages count towards the node's total of unsent bytes. Above it, the connection with
  *    the most is closed.
+ * 4. A gRPC client sends no call until it has the server's SETTINGS, and uses its other nodes meanwhile.
+ *    So a node that cannot serve withholds that greeting. A client that sends a request anyway, such
+ *    as a probe, gets it at once.
  */
 import type { Millis } from '../../base/units.ts';
 import { Arena } from '../../core/arena.ts';
@@ -22,6 +25,8 @@ const DIRECT_BYTES_MAX = 256 * 1024;
 const SHARE_BYTES_MIN = 4 * 1024;
 /** A connection that is silent for this long frees its output buffer. */
 const IDLE_MS = 1000;
+/** The most output that rule 4 withholds. The answers to pings add to it. */
+const GREETING_BYTES_MAX = 1024;
 
 export class HttpConnections {
   /** The total of all connections, as of their last flush. */
@@ -31,6 +36,7 @@ export class HttpConnections {
   readonly #net: NetPort;
   readonly #limits: ConnectionLimits;
   #shareBytes = PORT_BYTES_MAX;
+  #isWithholding = false;
 
   constructor(connections: Connections, net: NetPort, limits: ConnectionLimits) {
     this.#connections = connections;
@@ -51,10 +57,24 @@ export class HttpConnections {
     }
   }
 
+  /** Turns rule 4 on or off. */
+  withholdGreetings(isWithholding: boolean): void {
+    if (isWithholding === this.#isWithholding) return;
+    this.#isWithholding = isWithholding;
+    for (const { protocol } of this.#connections.all()) {
+      if (protocol.http?.isGreeting === true) protocol.http.markReady();
+    }
+  }
+
   /** Returns the bytes that it has sent. */
   write(connection: Connection, http: HttpState): number {
     const { id } = connection;
     const { dialect, output } = http;
+    if (http.isGreeting) {
+      const isOpen = !connection.isClosing && http.ending === null;
+      if (this.#isWithholding && isOpen && output.pendingBytes < GREETING_BYTES_MAX) return 0;
+      http.isGreeting = false;
+    }
     const hasRoom = this.#hasRoom(id);
     if (connection.isClosing) dialect.drain();
     if (hasRoom) dialect.pump(this.#shareBytes);

@@ -2,7 +2,7 @@
  * gRPC's service Health, and the facts for the HTTP probes (core/protocol/http/probes.ts).
  *
  * 1. These calls need no login, and do not wait for a node that starts.
- * 2. As in etcd, the only service has the empty name, and it is SERVING also without a quorum.
+ * 2. As in etcd, the only service has the empty name, and it stays SERVING when the quorum is lost.
  * 3. A probe's read is a real one, also with users. It shows the caller nothing of the keys.
  */
 
@@ -25,7 +25,7 @@ type Status = (typeof ENUMERATIONS.ServingStatus)[number];
 const UNKNOWN_SERVICE = { code: GRPC.NOT_FOUND, text: 'unknown service' };
 
 const statusOf = (node: EtcdNode): Status =>
-  node.phase === 'serving' && node.stopping === null && dismissal(node) === null
+  !node.connections.outage.isStarting && node.stopping === null && dismissal(node) === null
     ? 'SERVING'
     : 'NOT_SERVING';
 

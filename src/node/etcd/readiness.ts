@@ -40,3 +40,9 @@ export function obstacleOf(node: EtcdView, needsLeader: boolean): EtcdError | nu
   const isCurrent = node.roster.standing === 'member' && node.connections.logins.users.isKnown;
   return isCurrent ? null : NOT_READY;
 }
+
+/** etcd's client does not repeat a write after `Unavailable`, so it must not choose a node that would say that. */
+export function followReadiness(node: EtcdView): void {
+  const { http, outage } = node.connections;
+  http.withholdGreetings(outage.isStarting || obstacleOf(node, false) === NOT_READY);
+}

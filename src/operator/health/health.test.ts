@@ -49,7 +49,10 @@ function nodeOf({
     phase: 'serving',
     failure: null,
     stopping: null,
-    connections: { logins: { users: { isKnown: true }, accessControl: { isSeeding: false } } },
+    connections: {
+      outage: { isStarting: false },
+      logins: { users: { isKnown: true }, accessControl: { isSeeding: false } },
+    },
     cluster,
     now: NOW,
     self: { id: 1, store: 'old-1' },

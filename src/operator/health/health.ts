@@ -309,7 +309,8 @@ function quietMs({ raft }: Group, now: number): number {
 function applied(node: HealthFacts, { now, lastAppliedAt }: Surroundings): Verdict {
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   let lag = 0;
-  let isLate = false;
+  const hasLeader = (catalogOf(node)?.raft.leader ?? NOBODY) !== NOBODY;
+  let isLate = hasLeader && node.connections.outage.isStarting;
   const groups = [catalogOf(node) ?? [], followingReplicas(node)].flat();
   for (const { raft, store, freshness, rebuild } of groups) {
     isLate ||= rebuild?.isCatchUp === true;

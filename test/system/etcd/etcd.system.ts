@@ -62,6 +62,41 @@ async function useEtcdctl(fixture: Fixture): Promise<void> {
   await cluster.bringBack(leader);
 }
 
+/** The follower cannot finish its start, because it reaches no peer. */
+async function writeDuringStart(fixture: Fixture): Promise<void> {
+  const cluster = await fixture.cluster({ isProxied: true });
+  const [follower] = cluster.others(await cluster.untilLeader()) as [number];
+  await cluster.end(follower, 'SIGKILL');
+  cluster.isolate(follower, 'both');
+  cluster.start(follower);
+  await until(
+    'the follower runs',
+    PATIENCE_MS,
+    async () => (await cluster.health(follower)) !== null,
+  );
+  const put = async (ids: readonly number[]) => {
+    const flags = ['--endpoints', cluster.nodes(ids), '--command-timeout', '30s'];
+    const { stdout, stderr } = await run([
+      'etcdctl',
+      ...flags,
+      '--dial-timeout',
+      '30s',
+      'put',
+      'k',
+      'v',
+    ]);
+    demand(stdout.trim() === 'OK', `a Put at nodes ${ids} fails: ${stderr}`);
+  };
+  const waiting = put([follower]);
+  for (let count = 0; count < 30; count++) await put(cluster.ids);
+  cluster.heal();
+  await waiting;
+}
+
+systemTest('start: no Put goes to a node that is starting', writeDuringStart, {
+  needs: ['etcdctl'],
+});
+
 systemTest(
   'etcdctl: keys, logins, a lock, a watch and a lease work through a failover',
   useEtcdctl,

@@ -75,6 +75,9 @@ async function check(cluster: Cluster, ports: { clients: number; statistics: num
   for (const _ of cluster.ids) {
     assert.equal(await output(['redis-cli', '-p', `${ports.clients}`, 'GET', 'k']), 'v\n');
   }
+  // With users but no TLS, the node passes its check again.
+  await output(['redis-cli', '-p', `${ports.clients}`, 'CONFIG', 'SET', 'requirepass', 'secret']);
+  assert.match(await output(['redis-cli', '-p', `${ports.clients}`, 'PING']), /NOAUTH/);
   cluster.heal();
   await untilPool(cluster.ids);
 }

@@ -53,12 +53,9 @@ async function checkClient(name: string, client: Client, port: number): Promise<
   assert.match(forbidden, /NOPERM|^NoPermissionError/, `${name}: ${forbidden}`);
 }
 
-/** The recipe's line for a closed cluster: its checks log in with a certificate. */
+/** The recipe's line for a cluster with TLS. */
 async function checkHaproxy(fixture: Fixture, cluster: Cluster, client: Client): Promise<void> {
-  await setUser(cluster, 1, 'haproxy', 'on');
-  const { cert, key } = await cluster.authority.user('haproxy');
   const folder = join(cluster.folder, 'tls');
-  writeFileSync(join(folder, 'user-haproxy.pem'), `${readFileSync(cert)}${readFileSync(key)}`);
   const ports = { clients: await fixture.port(), statistics: await fixture.port() };
   const path = configure(cluster, ports);
   const recipe = readFileSync(path, 'utf8').replace('# default-server', 'default-server');

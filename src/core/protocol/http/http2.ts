@@ -94,6 +94,7 @@ export class Http2 implements Dialect {
       [SETTING.MAX_HEADER_LIST_SIZE, HEADER_BYTES_MAX],
     ]);
     putWordFrame(http.output, FRAME.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - WINDOW_BYTES_FIRST);
+    http.isGreeting = true;
     http.markReady();
   }
 
@@ -156,6 +157,7 @@ export class Http2 implements Dialect {
         this.#fail(FAULT.ENHANCE_YOUR_CALM, 'too_many_pings');
     }
     this.#frame.bytes = this.#tail.bytes;
+    if (streams.lastId > 0) http.isGreeting = false;
     if (http.output.pendingBytes > 0 || streams.hasOutput) http.markReady();
     return at;
   }

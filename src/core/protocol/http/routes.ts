@@ -30,6 +30,14 @@ const VERSION = JSON.stringify({
   storage: ETCD_VERSION,
 });
 
+/** `/serving` tells a balancer without a login what `role:master` does. Unlike `/readyz`, it outlasts an election. */
+const SERVING: Response = { status: 200, type: 'text', body: 'ok\n' };
+const NOT_SERVING: Response = {
+  status: 503,
+  type: 'text',
+  body: 'this node is starting, or has no quorum\n',
+};
+
 const NOT_FOUND = errorResponse({ code: GRPC.NOT_FOUND, text: 'Not Found' });
 const WRONG_VERB = {
   ...errorResponse({ code: GRPC.UNIMPLEMENTED, text: 'Method Not Allowed' }),
@@ -45,6 +53,7 @@ export function route(http: HttpState, head: RequestHead, body: Uint8Array): Rou
   if (/^\/v3(beta)?\//.test(path)) return errorResponse(unimplemented(path));
   if (verb !== 'GET') return NOT_FOUND;
   if (path === '/version') return { status: 200, type: 'json', body: VERSION };
+  if (path === '/serving') return http.out.takesClients() ? SERVING : NOT_SERVING;
   const probe = probeOf(path, head.path.slice(path.length + 1));
   return probe === null ? NOT_FOUND : routeProbe(probe);
 }

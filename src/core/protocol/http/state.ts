@@ -22,6 +22,8 @@ export interface HttpOut extends MessageLimit {
   readonly calls: CallEvent[];
   readonly ready: HttpState[];
   readonly deadlines: Deadlines;
+  /** Whether a balancer should send clients to this node. */
+  takesClients(): boolean;
 }
 
 export interface Dialect {
@@ -61,6 +63,8 @@ export class HttpState {
   directBytesMax = 0;
   /** It is in the outbox. */
   isReady = false;
+  /** The node has not sent HTTP/2's first frames yet, and the client has begun no stream. */
+  isGreeting = false;
   /** Further input must wait until the present request is answered. */
   isWaiting = false;
   /** Not null: the node closes the connection once the output is sent. */

@@ -13,7 +13,7 @@ import { NO_WATCHING, type Watching } from './watching.ts';
 export interface Outage {
   /** The setting `outage-reply` is `loading`, and `cluster-mode` is off. */
   saysLoading: boolean;
-  /** The node has not been able to serve since its start. */
+  /** The node has not caught up with its leaders since its start. */
   isStarting: boolean;
 }
 
@@ -116,7 +116,7 @@ export interface ServerStatus {
   readonly appliedIndex: number;
   /** The node is starting or stopping, and refuses commands. */
   readonly isLoading: boolean;
-  /** The node has no leader, and not just because of an election. */
+  /** The node is starting, or it has no leader, and not just because of an election. */
   readonly isCutOff: boolean;
   /** The time since the node last heard from a leader. Null: it has not since its start. */
   readonly leaderSilenceMs: number | null;

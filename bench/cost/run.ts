@@ -62,8 +62,8 @@ const ROOM_BYTES = 2 ** 31;
 /** The counts are the same on a real disk, but its syncs take time. */
 function dataRoot(): string {
   if (!existsSync(MEMORY_FILES)) return tmpdir();
-  const { bavail, bsize } = statfsSync(MEMORY_FILES);
-  return bavail * bsize >= ROOM_BYTES ? MEMORY_FILES : tmpdir();
+  const { bavail, frsize } = statfsSync(MEMORY_FILES);
+  return bavail * frsize >= ROOM_BYTES ? MEMORY_FILES : tmpdir();
 }
 
 /** `nodeFlags` are further flags for Node. */

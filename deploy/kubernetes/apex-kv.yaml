@@ -126,6 +126,7 @@ spec:
             - name: APEX_PEERS
               # Clients learn these names, so they work in every namespace and are in the certificate.
               value: apex-kv-1.apex-kv-peers.$(NAMESPACE).svc:7001:1,apex-kv-2.apex-kv-peers.$(NAMESPACE).svc:7001:2,apex-kv-3.apex-kv-peers.$(NAMESPACE).svc:7001:3
+            - { name: TMPDIR, value: /var/tmp }
             # Several groups (docs/concepts/groups.md). Set this before the first start.
             # - { name: APEX_GROUPS, value: "12" }
             # - { name: APEX_SPREAD_PREFIXES, value: "cache:,session:" }
@@ -162,6 +163,8 @@ spec:
               drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /data }
+            # Tools such as `kv restore` keep their scratch files here. An emptyDir would stop `kubectl drain`.
+            - { name: data, mountPath: /var/tmp, subPath: scratch }
             # Without subPath, so that a renewed certificate reaches the running node.
             - { name: secrets, mountPath: /etc/apex-kv, readOnly: true }
       volumes:

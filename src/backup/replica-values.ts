@@ -19,6 +19,7 @@ import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { freeSome } from '../core/engine/table/reclaim.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
+import { freeBytesOf } from '../runtime/disk/free-space.ts';
 import { makeTemporaryFolder } from '../runtime/disk/temporary-folder.ts';
 import { ValueReads } from '../runtime/disk/value-reads.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
@@ -206,8 +207,8 @@ export class ReplicaValues {
       this.#appending = this.#state.slab.cold.addFile();
       this.#scratch.set(this.#appending.name, fd);
     }
-    const { bavail = 0, bsize = 0 } = attempt(() => fs.statfsSync(this.#folder)) ?? {};
-    if (bavail * bsize < FREE_BYTES_MIN) throw new NoRoom(`${this.#folder} is nearly full`);
+    const freeBytes = attempt(() => freeBytesOf(fs.statfsSync(this.#folder))) ?? 0;
+    if (freeBytes < FREE_BYTES_MIN) throw new NoRoom(`${this.#folder} is nearly full`);
     return this.#appending;
   }
 

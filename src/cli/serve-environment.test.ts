@@ -140,9 +140,9 @@ test.each([
   const settings = JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
   await node.stop();
   expect(settings.requestMemoryBytes).toBe(2 ** 27);
-  const { bavail, bsize } = statfsSync(cwd);
+  const { bavail, frsize } = statfsSync(cwd);
   // The disk is in use, and the quota is rounded down by up to a third.
-  expect(settings.quota).toBeGreaterThanOrEqual(Math.max(2 ** 30, (bavail * bsize) / 8));
+  expect(settings.quota).toBeGreaterThanOrEqual(Math.max(2 ** 30, (bavail * frsize) / 8));
   expect(isDefaultQuota(settings.quota, 1)).toBe(true);
 });
 

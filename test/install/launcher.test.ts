@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { freePort, HOST } from '../../src/runtime/testing/ports.ts';
@@ -73,6 +73,24 @@ test.each(['serve', 'recover'])(
   (command) => {
     expect(allGiven(kv, [command])[0]).toBe(HEAP_LIMIT);
     expect(allGiven(kv, [command], '--max-old-space-size=512')).not.toContain(HEAP_LIMIT);
+  },
+);
+
+const HAS_MOUNTS = spawnSync('unshare', ['--mount', '--map-root-user', 'true']).status === 0;
+
+test.runIf(HAS_MOUNTS).each([
+  ['0::/a/b', 'a/memory.max', 'a/b/memory.high'],
+  ['4:memory:/docker/a\n0::/', 'memory/memory.limit_in_bytes', 'memory/memory.soft_limit_in_bytes'],
+])(
+  'in the cgroup %j, the heap follows the hard limit and not the soft one',
+  (group, hard, soft) => {
+    write('cgroups', 'membership', `${group}\n`);
+    write(join('cgroups', dirname(hard)), basename(hard), `${2 ** 30}\n`);
+    write(join('cgroups', dirname(soft)), basename(soft), `${2 ** 26}\n`);
+    const mounts = 'mount --bind "$0" /sys/fs/cgroup; mount --bind "$0/membership" /proc/$$/cgroup';
+    const shell = ['sh', '-ec', `${mounts}; exec "$@"`, join(root, 'cgroups')];
+    const [first] = allGiven('unshare', ['--mount', '--map-root-user', ...shell, kv, 'serve']);
+    expect(first).toBe('--max-old-space-size=768');
   },
 );
 

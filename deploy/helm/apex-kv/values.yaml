@@ -145,5 +145,8 @@ standby:
   sourceSecret: ""
   # Further flags of `kv standby follow`.
   extraArgs: []
+  # The importer's scratch files take up to twice the data, and leave 1 GiB free. Without a size, such as
+  # 100Gi, they are on the worker's disk. With one, they get a volume of storage.className.
+  scratchSize: ""
   # The importer holds a replica of the source, so by default it gets the memory of a node.
   resources: {}

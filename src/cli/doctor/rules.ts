@@ -1,6 +1,8 @@
 /** Judges the facts about one machine. They are the same before it joins and while it runs. */
+
 import { DISK_RESERVE_BYTES, diskQuotasOf } from '../../core/default-quota.ts';
 import type { ClockOffset, MachineFacts, TlsFacts } from '../../operator/doctor/types.ts';
+import { OPEN_FILES_WANTED } from '../../runtime/descriptors.ts';
 import { fullBytesOf, MEMORY_LIMIT_BYTES_MIN } from '../../runtime/memory/rule.ts';
 import type { Diagnosis } from './findings.ts';
 
@@ -11,7 +13,6 @@ const SYNC_P99_MS_MAX = 100;
 /** With fewer, the median is that of the node's start, and p99 is the slowest of all. */
 const SYNCS_MIN = { median: 10, p99: 100 };
 /** A node's sockets, and its reserve for files. */
-const OPEN_FILES_WANTED = 16_384 + 512;
 const CLOCK_MS_MAX = 1000;
 /** Beyond this a node does not run for leader. */
 const CLOCK_MS_FATAL = 5000;

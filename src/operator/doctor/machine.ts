@@ -1,6 +1,7 @@
 /** Reads what a node depends on from its machine: file system, memory and limits. */
 import { readFile, realpath, statfs } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
+import { freeBytesOf } from '../../runtime/disk/free-space.ts';
 import { memoryLimitBytes } from '../../runtime/memory/limit.ts';
 import type { MachineFacts, SyncTimes } from './types.ts';
 
@@ -43,7 +44,7 @@ export async function machineFacts(
   return {
     directory: path,
     fileSystem: fileSystemOf(path, mounts),
-    freeBytes: space.bavail * space.bsize,
+    freeBytes: freeBytesOf(space),
     syncs: syncs.times(),
     memoryBytes: limitBytes || memoryLimitBytes(),
     cores: availableParallelism(),

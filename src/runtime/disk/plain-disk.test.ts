@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { DiskCode, DiskOperation } from '../../core/disk.ts';
 
 const left = { bytes: 0 };
-const stats = () => ({ bavail: left.bytes, bsize: 1 });
+const stats = () => ({ bavail: left.bytes, frsize: 1, bsize: 256 });
 Object.assign(fs, { statfsSync: stats });
 Object.assign(fs.promises, { statfs: async () => stats() });
 syncBuiltinESMExports();

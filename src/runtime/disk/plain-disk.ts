@@ -29,6 +29,7 @@ import {
   writeParts,
   writePartsNow,
 } from './file-io.ts';
+import { freeBytesOf } from './free-space.ts';
 import { FileHandles } from './handles.ts';
 
 const HANDLES_MAX = 64;
@@ -215,8 +216,6 @@ export class PlainDisk implements DaemonDisk {
     }
   }
 }
-
-const freeBytesOf = ({ bavail, bsize }: fs.StatsFs): number => bavail * bsize;
 
 /** The files on which an operation must wait for earlier ones. */
 function namesOf(operation: DiskOperation): readonly string[] {

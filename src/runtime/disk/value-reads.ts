@@ -6,8 +6,8 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import type { ValuesPort } from '../../ports/values.ts';
+import { DESCRIPTORS } from '../descriptors.ts';
 
-const HANDLES_MAX = 256;
 /** These errors say nothing about the file, so they must not get it condemned. */
 const OF_THE_PROCESS = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EACCES', 'EPERM']);
 
@@ -46,14 +46,15 @@ export class ValueReads implements ValuesPort {
   }
 
   #open(file: string): number {
-    if (this.#handles.size >= HANDLES_MAX) this.close(this.#handles.keys().next().value!);
+    if (this.#handles.size >= DESCRIPTORS.valueFiles)
+      this.close(this.#handles.keys().next().value!);
     const path = join(this.#directory, file);
     const fd = attempt(() => fs.openSync(path, 'r')) ?? this.#openAlone(path);
     this.#handles.set(file, fd);
     return fd;
   }
 
-  /** Clients may have taken all other descriptors of the process. */
+  /** Something else may have taken more than its share of the descriptors. */
   #openAlone(path: string): number {
     this.closeAll();
     return fs.openSync(path, 'r');

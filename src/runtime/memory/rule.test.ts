@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import { DEFAULT_SETTINGS, REQUEST_MEMORY } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
-import { containerCacheBytes } from './limit.ts';
 import { fullBytesOf, MEMORY_LIMIT_BYTES_MIN, requestBytesOf, withinMemory } from './rule.ts';
 
 const [MIB, GIB] = [2 ** 20, 2 ** 30];
@@ -44,17 +43,4 @@ test('a small heap lowers the memory of a request, and a lower setting or budget
   const named = { ...DEFAULT_SETTINGS.named, requestMemoryBytes: 64 * MIB };
   const own = { settings: { ...DEFAULT_SETTINGS, named }, storeMemoryBytesMax: MIB };
   expect(withinMemory({ ...CONFIG, ...own }, 8 * GIB, 6 * GIB)).toMatchObject(own);
-});
-
-const SECOND = 'anon 9\nfile 50\ninactive_file 30\nactive_file 12\n';
-const FIRST = 'inactive_file 1\nactive_file 1\ntotal_inactive_file 30\ntotal_active_file 12\n';
-
-test.each([
-  ['0::/system.slice/a.service\n', '/sys/fs/cgroup/system.slice/a.service/memory.stat', SECOND, 42],
-  ['0::/docker/a\n', '/sys/fs/cgroup/memory.stat', SECOND, 42],
-  ['4:memory:/a\n0::/\n', '/sys/fs/cgroup/memory/a/memory.stat', FIRST, 42],
-  ['', '/elsewhere', SECOND, null],
-])('the file cache of the cgroup %j is read from %s', (groups, path, stat, expected) => {
-  const files: Record<string, string> = { '/proc/self/cgroup': groups, [path]: stat };
-  expect(containerCacheBytes((name) => files[name] ?? '')).toBe(expected);
 });

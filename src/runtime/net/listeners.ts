@@ -8,21 +8,19 @@
 
 import dgram from 'node:dgram';
 import { once } from 'node:events';
-import fs from 'node:fs';
 import http from 'node:http';
 import net from 'node:net';
-import { attempt } from '../../base/attempt.ts';
 import { type Failure, failure } from '../../base/errors.ts';
 import { HTTP_PORT_OFFSET } from '../../client/http.ts';
+import { DESCRIPTORS } from '../descriptors.ts';
 
 const GOSSIP_PORT_OFFSET = 1000;
 export const KEEP_ALIVE_MS = 60_000;
 /** Further connections are closed at once. This limits descriptors; the client limit is lower. */
-export const SOCKETS_MAX = Math.min(16_384, descriptorsLeft());
+export const SOCKETS_MAX = DESCRIPTORS.sockets;
 /** Sockets reserved for peers, and for connections that have not identified themselves yet. */
 const RESERVED_SOCKETS = Math.min(256, Math.floor(SOCKETS_MAX / 4));
 export const CLIENTS_MAX = SOCKETS_MAX - RESERVED_SOCKETS;
-const HTTP_SOCKETS_MAX = 256;
 /** Fits the longest key, percent-encoded in a URL. */
 const HTTP_HEAD_BYTES_MAX = 208 * 1024;
 
@@ -85,7 +83,7 @@ export function closeListeners({ clients, peers, gossip, http: web }: Listeners)
 
 export function newHttpServer(): http.Server {
   const server = http.createServer({ maxHeaderSize: HTTP_HEAD_BYTES_MAX });
-  server.maxConnections = HTTP_SOCKETS_MAX;
+  server.maxConnections = DESCRIPTORS.http;
   // Without this Node closes at the client's FIN, and drops a response that is not ready yet.
   return Object.assign(server, { httpAllowHalfOpen: true });
 }
@@ -139,11 +137,4 @@ export function failureOf(error: NodeJS.ErrnoException & { port?: number }, host
   const where = `${host}:${error.port ?? '?'}`;
   if (error.code === 'EADDRINUSE') return failure('PORT_TAKEN', `${where} is in use`);
   return failure('BAD_FLAG', `cannot listen on ${where}: ${error.code ?? error.message}`);
-}
-
-/** The disk and HTTP need descriptors too: a file that cannot be opened fails the node. */
-function descriptorsLeft(): number {
-  const limits = attempt(() => fs.readFileSync('/proc/self/limits', 'utf8')) ?? '';
-  const limit = Number(/^Max open files +([0-9]+)/m.exec(limits)?.[1] ?? Number.NaN);
-  return Number.isNaN(limit) ? 16_384 : limit - Math.min(512, Math.floor(limit / 2));
 }

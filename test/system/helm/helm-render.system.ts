@@ -116,6 +116,22 @@ test("the NetworkPolicy admits the release's pods and labelled clients, and no o
   assert.deepEqual(portsFor({ 'apex-kv-client': 'true' }), [7001]);
 });
 
+test('the nodes and the importer have scratch space on a disk', () => {
+  const scratchOf = (owner: Manifest) => {
+    const { env, volumeMounts } = containerOf(owner);
+    const { value } = env.find(({ name }: Manifest) => name === 'TMPDIR');
+    const { name, readOnly } = volumeMounts.find((it: Manifest) => it.mountPath === value);
+    assert.equal(readOnly, undefined);
+    return owner.spec.template.spec.volumes.find((it: Manifest) => it.name === name) ?? name;
+  };
+  const importerIn = (all: Manifest[]) => find(all, 'Deployment', 'apex-kv-standby');
+  assert.equal(scratchOf(find(usual, 'StatefulSet')), 'data');
+  assert.deepEqual(scratchOf(importerIn(full)).emptyDir, {});
+  const sized = render({ standby: { ...EXAMPLES.standby, scratchSize: '100Gi' } });
+  const { spec } = scratchOf(importerIn(sized)).ephemeral.volumeClaimTemplate;
+  assert.equal(spec.resources.requests.storage, '100Gi');
+});
+
 test('memory is given or holds the quota, and a given field replaces only itself', () => {
   const all = render({ quota: '85MiB', groups: 3, resources: { requests: { cpu: '2' } } });
   assert.deepEqual(containerOf(find(all, 'StatefulSet')).resources, {

@@ -143,9 +143,11 @@ export class Kubelet {
     const mounts: Record<string, string> = {};
     let volume = this.#makeFolder(metadata.uid, 'scratch');
     for (const { name, mountPath } of spec.containers[0].volumeMounts) {
-      const { projected, persistentVolumeClaim } = spec.volumes.find(
+      const { projected, persistentVolumeClaim, emptyDir } = spec.volumes.find(
         (it: Manifest) => it.name === name,
       );
+      // No test here has enough data for scratch files.
+      if (emptyDir !== undefined) continue;
       if (projected === undefined) {
         const claim = await this.#api(`persistentvolumeclaims/${persistentVolumeClaim.claimName}`);
         volume = this.#makeFolder(claim.spec.volumeName);

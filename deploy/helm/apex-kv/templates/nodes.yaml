@@ -93,6 +93,7 @@ spec:
             {{- with get (.Values.settings | default dict) "spread-prefixes" }}
             - { name: APEX_SPREAD_PREFIXES, value: {{ include "apex-kv.setting" . | quote }} }
             {{- end }}
+            - { name: TMPDIR, value: /var/tmp }
             - { name: APEX_TLS, value: {{ .Values.tls.mode }} }
             - { name: APEX_TLS_CERT, value: /etc/apex-kv/tls.crt }
             - { name: APEX_TLS_KEY, value: /etc/apex-kv/tls.key }
@@ -119,6 +120,8 @@ spec:
           resources: {{- include "apex-kv.resources" (list . .Values.resources) | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
+            # Tools such as `kv restore` keep their scratch files here. An emptyDir would stop `kubectl drain`.
+            - { name: data, mountPath: /var/tmp, subPath: scratch }
             # It has no subPath, so that a renewed certificate reaches the running node.
             - { name: secrets, mountPath: /etc/apex-kv, readOnly: true }
       volumes:

@@ -36,13 +36,31 @@ spec:
             - {{ quote . }}
             {{- end }}
           env: {{- include "apex-kv.login" "admin" | nindent 12 }}
+            - { name: TMPDIR, value: /var/tmp }
             - name: APEX_SOURCE_PASSWORD
               valueFrom:
                 secretKeyRef: { name: {{ quote $secret }}, key: password }
           resources: {{- include "apex-kv.resources" (list . $standby.resources) | nindent 12 }}
           volumeMounts:
             - { name: secrets, mountPath: /etc/apex-kv, readOnly: true }
+            - { name: scratch, mountPath: /var/tmp }
       volumes:
+        # The importer moves the values that do not fit its memory to scratch files.
+        - name: scratch
+          {{- if $standby.scratchSize }}
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                accessModes: [ReadWriteOnce]
+                {{- with .Values.storage.className }}
+                storageClassName: {{ quote . }}
+                {{- end }}
+                resources:
+                  requests:
+                    storage: {{ $standby.scratchSize }}
+          {{- else }}
+          emptyDir: {}
+          {{- end }}
         {{- include "apex-kv.loginVolume" (dict "root" . "secret" (include "apex-kv.adminSecret" .) "key" .Values.admin.key "optional" false) | nindent 8 }}
               {{- if hasPrefix "apexs:" $source }}
               - secret:

@@ -5,12 +5,14 @@ import { sh } from '../../../clients/conformance/runner/shell.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, systemTest } from '../harness/fixture.ts';
 import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
-import { LATEST, RELEASES, unpackRelease } from '../integration/released.ts';
+import { releaseOf, unpackRelease } from '../integration/released.ts';
 import { languages, SCRIPT_FILTER, startDrivers } from './drivers.ts';
 import { addressesOf } from './operator.ts';
 
 /** The first release with the corpus. */
-const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
+const RELEASE = releaseOf('199d320');
+/** The oldest release whose nodes the libraries support. */
+const OLDEST_SERVER = releaseOf('ccd55bc7');
 
 const released = shared(({ folder }) => unpackRelease(RELEASE, folder));
 
@@ -26,9 +28,9 @@ async function runReleasedCorpus(): Promise<void> {
 }
 
 async function useReleasedServer(fixture: Fixture): Promise<void> {
-  const program = await unpackRelease(LATEST, fixture.folder);
+  const program = await unpackRelease(OLDEST_SERVER, fixture.folder);
   const cluster = await fixture.cluster({ programs: [program, program, program] });
-  await useLevelSeven(fixture, cluster, `nodes of ${LATEST.commit}`);
+  await useLevelSeven(fixture, cluster, `nodes of ${OLDEST_SERVER.commit}`);
   await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
   for (const member of cluster.members) member.program = CURRENT;
   await cluster.bringBack(...cluster.ids);
@@ -57,4 +59,4 @@ systemTest(
   `libraries: those of ${RELEASE.commit} pass their corpus with this server`,
   runReleasedCorpus,
 );
-systemTest(`server: nodes of ${LATEST.commit} serve these libraries`, useReleasedServer);
+systemTest(`server: nodes of ${OLDEST_SERVER.commit} serve these libraries`, useReleasedServer);

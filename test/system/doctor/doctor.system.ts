@@ -235,7 +235,7 @@ async function halfUpgraded(machines: Machines): Promise<void> {
   await expect(
     [LAUNCHER, 'doctor', addressesOf([5, 6])],
     [
-      ['VERSIONS_DIFFER', null, /level 7\) on 5; .* on 6$/],
+      ['VERSIONS_DIFFER', null, new RegExp(`level ${release.featureLevel}\\) on 5; .* on 6$`)],
       ['LEVEL_LOW', null, level],
     ],
   );

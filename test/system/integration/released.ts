@@ -31,6 +31,7 @@ export const RELEASES: readonly Release[] = [
   { commit: 'f759585b', featureLevel: 5 },
   { commit: '2a6426e5', featureLevel: 6 },
   { commit: 'ccd55bc7', featureLevel: 7 },
+  { commit: '0e688ae8', featureLevel: 8 },
 ];
 
 /** The release from which a cluster is upgraded node by node. */

@@ -6,7 +6,7 @@ import { type Cluster, until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { CURRENT } from '../harness/node-process.ts';
 import { ask, PATIENCE_MS } from '../harness/redis-server.ts';
-import { LATEST, unpackRelease } from '../integration/released.ts';
+import { releaseOf, unpackRelease } from '../integration/released.ts';
 import { demandEqual } from './contents.ts';
 import { untilTold, withServers } from './following.ts';
 import { LONE, Move } from './move.ts';
@@ -64,9 +64,9 @@ export const loseKeys = withTwoServers(async (first, second, cluster) => {
   assert.equal(await demandEqual([second], cluster.address(1)), 1);
 });
 
-/** The source runs the latest release at feature level 6, and is upgraded. Then the importer is gone at the cut-over. */
+/** The source runs 0.7.0 at feature level 6, and is upgraded. Then the importer is gone at the cut-over. */
 export async function failCutOver(fixture: Fixture): Promise<void> {
-  const programs = [await unpackRelease(LATEST, fixture.folder)];
+  const programs = [await unpackRelease(releaseOf('ccd55bc7'), fixture.folder)];
   let flags = ['--feature-level', '6'];
   const [source, target] = [
     await fixture.cluster({ ...LONE, programs, flags: () => flags }),

@@ -1,4 +1,4 @@
-// The import rules (docs/internals/architecture.md). test/tree/walls.test.ts shows that each one catches
+// The import rules (docs/internals/architecture.md). test/tree/walls.tool.test.ts shows that each one catches
 // a violation.
 //
 // Where possible, a rule lists what is allowed, so that unforeseen imports are forbidden too. Tests

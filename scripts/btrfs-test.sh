@@ -85,7 +85,7 @@ try() { # disk, new or copied
 }
 
 format
-TMPDIR=$mounted vitest run sim/conformance/disk-kernel.test.ts
+TMPDIR=$mounted vitest run sim/conformance/disk-kernel.real.test.ts
 for disk in native node; do
   try "$disk" new
   try "$disk" copied

@@ -2,11 +2,11 @@
 import type { Stage, Tally, Turn } from './stage.ts';
 
 /** `full` has all of `ci`, and `ci` has all of `test`. The others stand apart. */
-export const LIST_NAMES = ['test', 'ci', 'full', 'endless', 'core', 'bench'] as const;
+export const LIST_NAMES = ['test', 'ci', 'full', 'endless', 'bench'] as const;
 export type ListName = (typeof LIST_NAMES)[number];
 
 /** The minutes that a list may take on two quiet cores. */
-export const BUDGET_MINUTES: Partial<Record<ListName, number>> = { test: 4, ci: 35, full: 150 };
+export const BUDGET_MINUTES: Partial<Record<ListName, number>> = { test: 3, ci: 35, full: 180 };
 
 /** Each run of CI has one of these shares of the system tests. */
 export const SHARES = [1, 2, 3, 4] as const;
@@ -40,8 +40,6 @@ export interface Check extends Pick<Stage, 'name' | 'warns' | 'hasDeadlines' | '
   readonly list?: Exclude<ListName, 'endless'>;
   /** CI runs the check only with this share. Without one, every run of CI has it. */
   readonly share?: Share;
-  /** The list `core` has the check too. */
-  readonly isCore?: true;
   /** The default is `alone`. */
   readonly turn?: Turn;
   /** Reads the counts of tests from the standard output. Vitest and node:test need none. */

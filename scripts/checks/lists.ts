@@ -12,7 +12,6 @@ const LIST_SIZES: Readonly<Record<ListName, Size>> = {
   ci: 'short',
   full: 'full',
   endless: 'large',
-  core: 'short',
   bench: 'short',
 };
 
@@ -21,11 +20,11 @@ export const sizeOf = (list: ListName): Size => LIST_SIZES[list];
 const isSearch = (check: Check): boolean => check.searchSeconds !== undefined;
 
 export function listsOf(check: Check): ListName[] {
-  const { list = 'ci', isCore, large } = check;
+  const { list = 'ci', large } = check;
   const at = NESTED_LISTS.indexOf(list);
   const lists = at < 0 ? [list] : NESTED_LISTS.slice(at);
   if (isSearch(check) || large !== undefined) lists.push('endless');
-  return isCore ? ['core', ...lists] : lists;
+  return lists;
 }
 
 /** `share` matters only for the list `ci`. Without one, that list has every share. */

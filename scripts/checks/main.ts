@@ -28,7 +28,6 @@ const LIST_FLAGS: Readonly<Record<ListName, readonly (keyof Flags)[]>> = {
   ci: ['share'],
   full: ['again', 'keepPassed'],
   endless: ['seconds'],
-  core: [],
   bench: ['size'],
 };
 const NAMED_FLAGS: readonly (keyof Flags)[] = ['size', 'only', 'seed', 'seconds'];
@@ -47,7 +46,7 @@ async function main(words: readonly string[], flags: Flags): Promise<void> {
   }
   if (names.length === 0) program.help({ error: true });
   refuseUselessFlags(list, named, flags);
-  if (list !== 'core' && !IS_PRESENT['native helper']()) {
+  if (!IS_PRESENT['native helper']()) {
     process.stdout.write('There is no native helper, so only the plain ports are tested.\n');
   }
   process.exitCode = await run(list, named, size, flags);

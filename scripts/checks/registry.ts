@@ -2,7 +2,7 @@
  * Every check and benchmark of the project. `npm run check -- NAME` runs one, and check.ts explains
  * the fields.
  *
- * A new check is one more row, in the commit that brings what it checks. test/checks/checks.test.ts fails for
+ * A new check is one more row, in the commit that brings what it checks. test/checks/checks.real.test.ts fails for
  * a program that has no row, and for a list whose rows exceed its budget. The checks of one turn run
  * in the order of their rows.
  */
@@ -42,42 +42,38 @@ const rows = (shared: Partial<Check>, checks: readonly Row[]): Check[] =>
 
 // biome-ignore format: a table
 const SOURCES = rows({ list: 'test', turn: 'shared' }, [
-  { name: 'types-pure', seconds: [6, 6], run: `${TSC} -p tsconfig.pure.json`, isCore: true },
-  { name: 'types-sim', seconds: [6, 6], run: `${TSC} -p tsconfig.sim.json`, isCore: true },
+  // It shows that the machines and the simulator use no global of Node or of a browser.
+  { name: 'types-pure', seconds: [8, 8], run: `${TSC} -p tsconfig.pure.json`, list: 'ci' },
   { name: 'types-all', seconds: [15, 15], run: `${TSC} -p tsconfig.json` },
   { name: 'types-dashboard', seconds: [6, 6], run: `${TSC} -p ui` },
   { name: 'types-js-client', seconds: [6, 6], run: `${TSC_6} -p clients/js` },
   { name: 'lint', seconds: [15, 15], run: 'biome check . --error-on-warnings --colors=off' },
   { name: 'file-sizes', seconds: [2, 2], run: 'node scripts/checks/file-sizes.ts', warns: true },
   { name: 'import-rules', seconds: [18, 18], run: `${CRUISE} src sim clients/js/src clients/conformance` },
-  // The list `core` stays green when src/runtime and native are deleted.
-  { name: 'import-rules-core', run: `${CRUISE} --exclude ^sim/conformance src/base src/core src/ports src/node sim`, list: 'core' },
 ]);
 
 // biome-ignore format: a table
 const UNIT_TESTS = rows({}, [
-  { name: 'vitest-core', run: 'vitest run --project machines --project long', list: 'core' },
-  { name: 'vitest-runtime', seconds: [110, 110], run: 'vitest run --project runtime --project isolated', list: 'test' },
-  { name: 'vitest-slow', seconds: [250, 250], run: 'vitest run --project slow' },
-  { name: 'vitest-tools', seconds: [170, 170], run: 'vitest run --project tools', share: 3 },
+  { name: 'vitest-quick', seconds: [90, 90], run: 'vitest run --project quick', list: 'test' },
+  { name: 'vitest-real', seconds: [330, 330], run: 'vitest run --project real --project isolated' },
+  { name: 'vitest-tools', seconds: [170, 170], run: 'vitest run --project tool', share: 3 },
 ]);
 
 /** These do not depend on timing. */
 // biome-ignore format: a table
 const BACKGROUND = rows({ turn: 'background' }, [
-  { name: 'vitest-machines', seconds: [220, 220], run: 'vitest run --project machines', list: 'test', hasDeadlines: true },
   { name: 'clients-build', seconds: [180, 180], share: 1 },
   { name: 'native-build', seconds: [300, 400], run: 'node scripts/checks/native.ts --build', short: '--short', share: 4, needs: 'cmake' },
-  { name: 'vitest-long', seconds: [440, 440], run: 'vitest run --project long', hasDeadlines: true },
+  { name: 'vitest-long', seconds: [560, 560], run: 'vitest run --project long', hasDeadlines: true },
   { name: 'request-costs', seconds: [50, 50], run: 'node bench/main.ts cost --check', needs: 'native helper', hasDeadlines: true },
   { name: 'deployment-files', seconds: [60, 60], run: 'scripts/deploy/lint.sh' },
   { name: 'helm-render', seconds: [15, 15] },
-  { name: 'first-seeds', seconds: [45, 45], run: `${SEEDS} --seeds 1..4`, list: 'test', tally: simulatorTally },
-  { name: 'simulator', seconds: [100, 1700], run: SEEDS, short: '--seeds 5..12', full: '--seeds 5..300', tally: simulatorTally },
+  { name: 'first-seed', seconds: [15, 15], run: `${SEEDS} --seeds 1..1`, list: 'test', tally: simulatorTally },
+  { name: 'simulator', seconds: [100, 1700], run: SEEDS, short: '--seeds 2..12', full: '--seeds 2..300', tally: simulatorTally },
   // The recorded seed usually kills, so in the short size a second job would only run a needless one.
   // The two rows above run the passing seeds without a mutant.
   { name: 'mutants', seconds: [550, 1870], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1 --passing 1..12', full: '--mutants gate --jobs 2 --passing 1..300', tally: mutantsTally },
-  // The checks vitest-machines and vitest-long run these scenarios without a mutant.
+  // The check vitest-long runs these scenarios without a mutant.
   { name: 'scenario-mutants', seconds: [510, 510], run: 'node scripts/scenarios/main.ts --only-mutants', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },
   // The short size has fixed seeds. The full one has 144 new seeds, and the mutants.

@@ -20,7 +20,7 @@ export type Outcome = 'passes' | 'fails' | 'missing' | 'endless';
 export const startVitest = (): Promise<Vitest> =>
   createVitest({
     root: FOLDER,
-    project: ['machines', 'long'],
+    project: ['quick', 'long'],
     watch: false,
     maxWorkers: 1,
     reporters: [{}],

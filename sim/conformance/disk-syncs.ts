@@ -1,4 +1,4 @@
-/** Runs each kind of sync on the disk port that the argument names. disk-kernel.test.ts traces it. */
+/** Runs each kind of sync on the disk port that the argument names. disk-kernel.real.test.ts traces it. */
 import { existsSync } from 'node:fs';
 import type { DiskOperation } from '../../src/core/disk.ts';
 import { diskWorlds } from './disk-worlds.ts';

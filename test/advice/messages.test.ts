@@ -1,6 +1,6 @@
 /**
  * Every `kv …` command that a message advises is one that `kv` accepts. A new message is found by
- * itself. pasted.test.ts runs the commands that messages print ready to paste.
+ * itself. pasted.real.test.ts runs the commands that messages print ready to paste.
  */
 import { expect, test } from 'vitest';
 import { withTarget } from '../../src/terminal/advice.ts';

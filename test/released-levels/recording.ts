@@ -1,6 +1,6 @@
 /**
  * What a released version did at its highest feature level: its rows of the command table, and the
- * results of a fixed series of requests. record.ts writes it, and levels.test.ts holds this version
+ * results of a fixed series of requests. record.ts writes it, and levels.long.test.ts holds this version
  * against it.
  */
 import { createHash } from 'node:crypto';

@@ -10,7 +10,10 @@ import { sourceFiles } from './sources.ts';
 const FOLDERS = ['src', 'sim', 'bench', 'test', 'deploy', 'ui/src', 'clients/js'];
 
 /** These need more time than their project allows, and never run at a low priority. */
-const WITH_LONGER_LIMIT = ['src/backup/large-pairs.test.ts', 'src/backup/archiving/upkeep.test.ts'];
+const WITH_LONGER_LIMIT = [
+  'src/backup/large-pairs.real.test.ts',
+  'src/backup/archiving/upkeep.real.test.ts',
+];
 
 const DECLARES_TEST = /^(test|describe)\b/;
 const DECLARES_HOOK = /^(before|after)(All|Each)$/;

@@ -1,4 +1,4 @@
-/** The Redis and the etcd that copies.test.ts imports from. */
+/** The Redis and the etcd that copies.real.test.ts imports from. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type Address, addressText } from '../../client/address.ts';

@@ -1,4 +1,4 @@
-/** A real cluster in this process, and the states that copies.test.ts puts it into. */
+/** A real cluster in this process, and the states that copies.real.test.ts puts it into. */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { itemsOf } from '../../backup/contents.ts';

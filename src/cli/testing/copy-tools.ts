@@ -1,4 +1,4 @@
-/** The tools that copy data, as copies.test.ts runs them. Each checks its result if it reports success. */
+/** The tools that copy data, as copies.real.test.ts runs them. Each checks its result if it reports success. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

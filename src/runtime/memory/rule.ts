@@ -1,5 +1,5 @@
 /**
- * How a node divides its memory limit (docs/operate/sizing.md#memory). rule.test.ts holds the manual
+ * How a node divides its memory limit (docs/operate/sizing.md#memory). rule.isolated.test.ts holds the manual
  * to these numbers.
  *
  *   │ the stores │ their waste │ one request │ Node, the log, history, buffers and garbage │

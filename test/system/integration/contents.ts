@@ -41,7 +41,7 @@ const LEASED = 'keys with a lease';
 const INDEXED = ['before:ordered/', 'after:ordered/'];
 /**
  * These counts of a stream fall to 0 a day after the data was written. So
- * test/released-levels/idempotence.test.ts checks them, with a clock that is set back.
+ * test/released-levels/idempotence.real.test.ts checks them, with a clock that is set back.
  */
 const COUNTS_THAT_EXPIRE = ['pids-tracked', 'iids-tracked'];
 

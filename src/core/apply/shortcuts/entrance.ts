@@ -15,7 +15,7 @@
  *   mget.ts       MGET in a batch of reads       the same; reads.ts calls it while it prefetches keys
  *
  * 1. A shortcut gives the general way's reply and state, so logs and replicas cannot tell which ran.
- *    shortcuts.test.ts compares them.
+ *    shortcuts.long.test.ts compares them.
  * 2. In an unusual case, a shortcut leaves the request to the general way.
  * 3. A shortcut stays only while it saves at least a tenth of the CPU of its own load.
  *

@@ -1,4 +1,4 @@
-/** Large collections in the rest of the store. reference.test.ts compares the commands' replies. */
+/** Large collections in the rest of the store. reference.long.test.ts compares the commands' replies. */
 
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';

@@ -1,4 +1,4 @@
-/** What the comparison with the reference does not show (sim/check/reference/etcd/store.test.ts). */
+/** What the comparison with the reference does not show (sim/check/reference/etcd/store.long.test.ts). */
 
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';

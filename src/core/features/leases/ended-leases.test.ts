@@ -1,4 +1,4 @@
-/** Leases and the rest of the store. collections/reference.test.ts compares the commands' replies. */
+/** Leases and the rest of the store. collections/reference.long.test.ts compares the commands' replies. */
 
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';

@@ -95,7 +95,7 @@ describe('with an engine to which all sources have one SHA-1', () => {
   });
 });
 
-/** long.test.ts has the limits of later levels. */
+/** long.long.test.ts has the limits of later levels. */
 const LEVEL_4 = { featureLevel: 4 };
 
 describe('at level 4, a script that exceeds a limit', () => {

@@ -1,6 +1,6 @@
 /**
  * Runs the original command lines on free ports: three nodes started by hand, and an example session
- * piped to the client at the leader and the followers. test/install/dev-run.test.ts has the other lines.
+ * piped to the client at the leader and the followers. test/install/dev-run.tool.test.ts has the other lines.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * Checks that the globals of Node and the browser do not compile in the machines' projects.
+ * Checks that the globals of Node and the browser do not compile in the project of the machines and the simulator.
  *
  * It compiles the whole project with one extra file, so it also catches a package that pulls in
  * Node's types.
@@ -28,14 +28,11 @@ function unknownNames(project: string, file: string): readonly string[] {
     .flatMap((message) => /^Cannot find name '(\w+)'/.exec(message)?.[1] ?? []);
 }
 
-test.each(['tsconfig.pure.json', 'tsconfig.sim.json'])(
-  '%s knows neither Node nor the browser',
-  (project) => {
-    const folder = mkdtempSync(join(tmpdir(), 'apex-types-'));
-    const file = join(folder, 'offender.ts');
-    writeFileSync(file, forbidden.map((name) => `export const its_${name} = ${name};`).join('\n'));
-    const unknown = unknownNames(project, file);
-    rmSync(folder, { recursive: true });
-    expect(unknown).toEqual(forbidden);
-  },
-);
+test('tsconfig.pure.json knows neither Node nor the browser', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'apex-types-'));
+  const file = join(folder, 'offender.ts');
+  writeFileSync(file, forbidden.map((name) => `export const its_${name} = ${name};`).join('\n'));
+  const unknown = unknownNames('tsconfig.pure.json', file);
+  rmSync(folder, { recursive: true });
+  expect(unknown).toEqual(forbidden);
+});

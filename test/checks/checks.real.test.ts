@@ -108,7 +108,7 @@ test('the list full runs every seed that its hunt of mutants trusts to pass', ()
     const words = wordsOf(checksOf('full').find((it) => it.name === name)!, 'full');
     return words[words.indexOf(flag) + 1]!.split('..').map(Number);
   };
-  const [early, late] = [rangeOf('first-seeds', '--seeds'), rangeOf('simulator', '--seeds')];
+  const [early, late] = [rangeOf('first-seed', '--seeds'), rangeOf('simulator', '--seeds')];
   expect(late[0]).toBe(early[1]! + 1);
   expect(rangeOf('mutants', '--passing')).toEqual([early[0], late[1]]);
 });

@@ -153,7 +153,7 @@ The \`apex_store_\` series without a label, also the quota, are sums over all da
 Roles, terms, indexes and elections in \`apex_raft_\` are those of group 0. Each node reports all groups in \`apex_group_\`, as their
 leaders announce them.
 
-<!-- "vitest run src/operator/metrics/node-metrics.test.ts -u" writes this page from a running node. -->
+<!-- "vitest run src/operator/metrics/node-metrics.real.test.ts -u" writes this page from a running node. -->
 
 | metric and labels | type | meaning |
 |---|---|---|

@@ -75,7 +75,7 @@ test('ecs: the names of the Elastic Common Schema, and ours apart', () => {
     error: {
       type: 'TypeError',
       message: 'broken on purpose',
-      stack_trace: expect.stringContaining('log.test.ts'),
+      stack_trace: expect.stringContaining('log.real.test.ts'),
     },
   });
 });

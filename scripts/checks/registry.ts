@@ -79,8 +79,8 @@ const BACKGROUND = rows({ turn: 'background' }, [
   // The short size has fixed seeds. The full one has 144 new seeds, and the mutants.
   { name: 'whole-copies', seconds: [40, 620], large: '', hasDeadlines: true },
   { name: 'secured', seconds: [450, 450], list: 'full', hasDeadlines: true, programs: KUBERNETES },
-  { name: 'peer-secret', seconds: [90, 90], list: 'full', hasDeadlines: true },
-  { name: 'cold-redis', seconds: [120, 120], large: '', list: 'full', hasDeadlines: true },
+  { name: 'peer-secret', seconds: [20, 90], hasDeadlines: true },
+  { name: 'cold-redis', seconds: [30, 120], large: '', hasDeadlines: true },
   { name: 'large-file', seconds: [40, 40], large: '', list: 'full', hasDeadlines: true },
   { name: 'git-package', seconds: [170, 170], large: '', list: 'full', hasDeadlines: true },
   // The seeds must run scripts. Each runs in every world.
@@ -107,7 +107,10 @@ const SEARCHES = rows({ list: 'full' }, [
 // biome-ignore format: a table
 const SYSTEM_TESTS = rows({}, [
   { name: 'integration', seconds: [360, 400], large: '' },
-  { name: 'redis', seconds: [260, 320], searchSeconds: 100 },
+  { name: 'redis', seconds: [210, 320], searchSeconds: 100 },
+  { name: 'redelivery', seconds: [30, 450], large: '' },
+  { name: 'memory-limit', seconds: [40, 300], large: '' },
+  { name: 'logins', seconds: [25, 40] },
 
   { name: 'clients', seconds: [250, 330], large: '', share: 1, after: 'clients-build' },
   { name: 'members', seconds: [50, 90], share: 1, after: 'clients-build' },
@@ -135,7 +138,6 @@ const SYSTEM_TESTS = rows({}, [
   { name: 'storms', seconds: [35, 80], large: '', share: 4 },
   { name: 'direct-reads', seconds: [90, 170], large: '', share: 4, needs: 'native helper' },
   { name: 'handshakes', seconds: [25, 35], share: 4 },
-  { name: 'logins', seconds: [25, 40], share: 4 },
   // It shows that the benchmark runs and that every job is done. One round has no limits.
   { name: 'writes-benchmark', seconds: [20, 20], run: `node bench/main.ts writes --only bullmq,sidekiq,three,warm,takeover ${TINY_RUNS} --first 200`, share: 4, needs: 'native helper', programs: VALKEY },
 ]);
@@ -150,10 +152,8 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'alerts', seconds: [175, 175] },
   { name: 'tls', seconds: [35, 35] },
   { name: 'standby-drill', seconds: [130, 130] },
-  { name: 'redelivery', seconds: [140, 450], large: '' },
   { name: 'langgraph', seconds: [24, 24] },
   { name: 'memory', seconds: [130, 130], large: '' },
-  { name: 'memory-limit', seconds: [70, 150], large: '' },
   { name: 'memory-collections', seconds: [160, 160], large: '' },
   { name: 'clients-released', seconds: [30, 30], after: 'clients-build' },
   { name: 'etcd-snapshots', seconds: [100, 100], large: '' },

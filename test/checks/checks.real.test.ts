@@ -96,8 +96,9 @@ test.each(RUNS.filter(([list]) => list in BUDGET_MINUTES))(
   },
 );
 
-test('every share of CI has the unit tests, the seeds, the mutants, the faults and Redis', () => {
-  const always = [...namesOf(checksOf('test')), 'mutants', 'integration', 'redis'];
+test('every share of CI has the unit tests, the seeds, the mutants, and what users rely on most', () => {
+  const features = ['redelivery', 'memory-limit', 'cold-redis', 'logins', 'peer-secret'];
+  const always = [...namesOf(checksOf('test')), 'mutants', 'integration', 'redis', ...features];
   for (const share of SHARES) {
     expect(namesOf(checksOf('ci', share))).toEqual(expect.arrayContaining(always));
   }

@@ -85,6 +85,7 @@ systemTest(
     for (const n of [1, 2, 3, 4]) await untilReply(cluster, 2, CHANGED, `GET key:${n}`, `${n}`);
     return said;
   },
+  { from: 'full' },
 );
 
 systemTest(
@@ -134,6 +135,7 @@ systemTest(
     await cluster.bringBack(id);
     await untilReply(cluster, id, login, 'SET key value');
   },
+  { from: 'full' },
 );
 
 systemTest("replace: the manual's steps give all nodes a new secret", async (fixture) => {

@@ -19,8 +19,10 @@ import { differential } from './differential.ts';
 import { dumps } from './dumps.ts';
 import { install } from './install.ts';
 import { programs } from './programs.ts';
+import type { Reference } from './random-commands.ts';
 
 const COMMANDS = sized(1200, 2000, 50_000);
+const REFERENCES = sized<Reference[]>(['Redis 8'], ['Redis', 'Valkey', 'Redis 8']);
 const COLD_SHARE_MIN = 0.9;
 const POLL_MS = 4;
 const POLLS_MAX = 100;
@@ -56,7 +58,7 @@ class Cooling {
 }
 
 function onLoneNodes(): void {
-  for (const reference of ['Redis', 'Valkey', 'Redis 8'] as const) {
+  for (const reference of REFERENCES) {
     systemTest(`lone: cold values get the replies of ${reference}`, async (fixture) => {
       const cluster = await fixture.cluster({ size: 1, flags: UNSYNCED_FLAGS });
       const cooling = new Cooling(cluster);
@@ -97,7 +99,7 @@ function onThreeNodes(): void {
       const cluster = await fixture.cluster({ flags: COLD_FLAGS });
       return withColdReads(cluster, await programs(fixture, installed, cluster));
     },
-    { needs: ['redis-cli', 'redis-benchmark', 'python3', 'go'] },
+    { needs: ['redis-cli', 'redis-benchmark', 'python3', 'go'], from: 'full' },
   );
 }
 

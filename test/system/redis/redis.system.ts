@@ -9,7 +9,7 @@ import { after, describe } from 'node:test';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture.ts';
-import { chooseSeed, SEARCH_SECONDS, sized } from '../harness/size.ts';
+import { chooseSeed, IS_SHORT, SEARCH_SECONDS, sized } from '../harness/size.ts';
 import { RELEASES, type Release, unpackReleasedData } from '../integration/released.ts';
 import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
@@ -88,7 +88,9 @@ function search(
 function atEachLevel(): void {
   const opened: Cluster[] = [];
   const clusterAt = new Map([[FEATURE_LEVEL_MAX, newest]]);
-  for (const release of RELEASES.filter((it) => it.featureLevel >= SERVED_LEVEL_MIN)) {
+  // In the short size, the test `mixed` and test/released-levels cover the older levels.
+  const older = IS_SHORT ? [] : RELEASES.filter((it) => it.featureLevel >= SERVED_LEVEL_MIN);
+  for (const release of older) {
     const open = async (fixture: Fixture): Promise<Cluster> => {
       const cluster = await openReleased(release, fixture);
       opened.push(cluster);

@@ -216,6 +216,11 @@ const FIRST_LEVELS = {
   cacheSize: 8,
   /** The setting `request-memory`. While memory is full, commands such as INCR and HSET still run if they add nothing. A new cluster takes its quota from its disks. */
   memoryLimits: 8,
+
+  /** EXPIRE with GT or LT compares milliseconds. */
+  exactExpire: 9,
+  /** A call of a function fails if it changes a number of its library. */
+  libraryCounters: 9,
 };
 
 /** The first feature level that has each capability. */

@@ -1,4 +1,5 @@
 /** The commands that set or read an expiry, and the time arguments of all commands. */
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
 import { fail, integer, type Rows, type Run, upper } from './row.ts';
@@ -47,8 +48,9 @@ const expire =
     const deadline = deadlineIn(draft, { command, unit, word });
     const stored = draft.find(key);
     if (stored === null || options.has(stored.deadline === NEVER ? 'XX' : 'NX')) return 0;
-    const before = draft.remaining(stored.deadline, unit === 'EX');
-    const after = draft.remaining(deadline, unit === 'EX');
+    const isInSeconds = unit === 'EX' && draft.level < SINCE.exactExpire;
+    const before = draft.remaining(stored.deadline, isInSeconds);
+    const after = draft.remaining(deadline, isInSeconds);
     if ((options.has('GT') && after <= before) || (options.has('LT') && after >= before)) return 0;
     return draft.putUntil(key, stored.value, deadline);
   };

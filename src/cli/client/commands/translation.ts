@@ -73,7 +73,6 @@ function stepOf(reader: TxReader): Step {
         ifExpiry: has(TX_FLAG.IF_EXPIRY),
         ifLater: has(TX_FLAG.IF_LATER),
         ifEarlier: has(TX_FLAG.IF_EARLIER),
-        inSeconds: has(TX_FLAG.IN_SECONDS),
       };
     case TX.PERSIST:
       return { op: 'persist', key };

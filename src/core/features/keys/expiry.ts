@@ -1,6 +1,6 @@
 /** The commands that set or read a key's expiry. */
 
-import { SINCE } from '../../capabilities.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../capabilities.ts';
 import { COUNT, error, type Reply } from '../../commands/replies.ts';
 import {
   CHANGES,
@@ -18,20 +18,17 @@ import { STATUS } from '../../types.ts';
 
 const expire =
   (unit: TimeUnit): Translate =>
-  ({ args, payload }) => {
+  ({ args, payload, level = FEATURE_LEVEL_MAX }) => {
     const flags = readFlags(args, args.count);
     if (typeof flags !== 'number') return error(flags);
     const ms = readTime(args, 2, unit);
     if (typeof ms !== 'number') return ms;
-    // A write takes a few milliseconds here. They must not make the same number of seconds later.
-    const rounding =
-      unit === UNITS.EX && (flags & (TX_FLAG.IF_LATER | TX_FLAG.IF_EARLIER)) !== 0
-        ? TX_FLAG.IN_SECONDS
-        : 0;
+    const compares = (flags & (TX_FLAG.IF_LATER | TX_FLAG.IF_EARLIER)) !== 0;
+    const isRounded = compares && unit === UNITS.EX && level < SINCE.exactExpire;
     payload
       .add(TX.EXPIRE, args, 1)
       .expiry(unit.expiry, ms)
-      .flags(flags | rounding);
+      .flags(isRounded ? flags | TX_FLAG.IN_SECONDS : flags);
     return COUNT;
   };
 

@@ -13,6 +13,7 @@ import {
   NAME_BYTES_MAX,
   SCRIPT_FLAG,
 } from '../core/commands/shebang.ts';
+import type { Counters } from './counters.ts';
 import { missingGlobal } from './libraries/base.ts';
 import { GLOBALS, type Lua, REGISTRY, TYPE } from './lua.ts';
 import { type Names, pushError } from './replies.ts';
@@ -33,11 +34,16 @@ export class Registrations implements Library, ScriptHost {
   readonly lines: [level: number, line: string][] = [];
   /** By name in lower case: the key of its callback in Lua's registry. */
   readonly slots = new Map<string, number>();
+  /** The addresses of the callbacks in Lua's memory. */
+  readonly callbacks: number[] = [];
+  /** Null until the library's code has run. */
+  counters: Counters | null = null;
 
   /** About the memory that it takes. */
   get bytes(): number {
     const texts = this.functions.map(({ name, description }) => name + description);
-    return [...texts, ...this.lines].reduce((sum, text) => sum + 256 + `${text}`.length, 0);
+    const counters = this.counters?.bytes ?? 0;
+    return [...texts, ...this.lines].reduce((sum, text) => sum + 256 + `${text}`.length, counters);
   }
 
   call(): null {
@@ -169,6 +175,7 @@ export class LibraryLoader {
       this.#fail(`A library has at most ${FUNCTIONS_MAX} functions`);
     }
     slots.set(name.toLowerCase(), functions.push(given));
+    loading.callbacks.push(lua.pointer(-1));
     lua.c.lua_rawseti(lua.state, REGISTRY, functions.length);
     return 0;
   }

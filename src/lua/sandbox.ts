@@ -9,6 +9,7 @@ import {
 } from '../core/commands/script-engine.ts';
 import { shebangBytes } from '../core/commands/shebang.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
+import { Counters } from './counters.ts';
 import { LibraryLoader, type Registrations } from './functions.ts';
 import { addHooks } from './hooks.ts';
 import { compileText, defineBase, missingGlobal } from './libraries/base.ts';
@@ -50,6 +51,8 @@ export class Sandbox {
   readonly #globals: number;
   /** Where the error was raised that ended the script. */
   #errorPlace = '';
+  /** The numbers that the running call must not change. Null: there are none, as in a script. */
+  #counters: Counters | null = null;
 
   constructor(machine: Machine) {
     const lua = new Lua(machine);
@@ -115,6 +118,7 @@ export class Sandbox {
       lua.pop();
       this.#loader.fillGlobals();
       lua.c.lua_gc(lua.state, COLLECT, 0);
+      library.counters = new Counters(lua, library.callbacks);
       return null;
     } finally {
       this.#loader.end();
@@ -143,6 +147,7 @@ export class Sandbox {
     lua.state = this.#mainState;
     this.#redis.begin(host);
     this.#random.seed(run.seed);
+    this.#counters = library !== null && run.guardsCounters ? library.counters : null;
     if (library !== null) return this.#callFunction(run, library, out);
     lua.setReadOnly(this.#globals, false);
     this.#setList(this.#keysName, run, run.firstKey, run.firstKey + run.keys);
@@ -169,7 +174,9 @@ export class Sandbox {
     const fuel = c.fuel();
     const restoreRandom = this.#random.save();
     const endCommand = this.#redis.suspend();
+    const counters = this.#counters;
     return (cost) => {
+      this.#counters = counters;
       restoreRandom();
       const status = this.#frames.resume(() => {
         c.setFuel(fuel);
@@ -183,6 +190,7 @@ export class Sandbox {
   #conclude(status: number, run: ScriptRun, out: RespWriter): ScriptOutcome {
     if (status === MEMORY_ERROR) throw OUT_OF_MEMORY;
     if (status === 0) {
+      if (this.#counters?.haveChanged() === true) return SCRIPT_OUTCOME.COUNTED;
       this.#writer.hasBooleans = this.#redis.isResp3;
       this.#writer.write(out);
       return SCRIPT_OUTCOME.REPLY;

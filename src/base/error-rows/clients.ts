@@ -109,6 +109,11 @@ export const REQUESTS = {
     'A script needed too much memory or nested too deeply. The request changed nothing.',
     'Keep less data in the script, and check its recursion.',
   ),
+  LIBRARY_STATE_CHANGED: notApplied(
+    EXIT.ERROR,
+    'A function changed a number that its library keeps in a variable or a table, and the next call would not see that. The request changed nothing.',
+    'Keep counters in keys, as with INCR. Declare a variable that only one call needs inside the function.',
+  ),
   FEATURE_LEVEL_TOO_LOW: notApplied(
     EXIT.ERROR,
     'The cluster runs at a feature level that is too low for this request. docs/operate/upgrades.md says what the raise changes.',
@@ -215,6 +220,11 @@ export const SECURITY = {
     EXIT.NOT_AUTHORISED,
     'The cluster has turned anonymous access off, and the connection has not logged in.',
     'Give a user and a password, or a client certificate.',
+  ),
+  PROTECTED_MODE: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'From a public address, this node admits only clients with a password or a certificate. Set a password, or start the node with `--protected-mode off`.',
+    'Log in as a user who has a password. To give the cluster its first one, start the nodes with `--requirepass-file FILE`.',
   ),
   AUTH_FAILED: notApplied(
     EXIT.NOT_AUTHORISED,

@@ -13,6 +13,8 @@ export const SCRIPT_OUTCOME = {
   OUT_OF_MEMORY: 3,
   /** The host answered `ABORT_SCRIPT`. */
   ABORTED: 4,
+  /** The function has changed a number of its library, which the next call would not see. */
+  COUNTED: 5,
 } as const;
 
 export type ScriptOutcome = (typeof SCRIPT_OUTCOME)[keyof typeof SCRIPT_OUTCOME];
@@ -66,6 +68,8 @@ export interface ScriptRun {
    * raising the feature level cannot change which functions a library registers.
    */
   isVersion74: boolean;
+  /** Whether a function can end with the outcome COUNTED. */
+  guardsCounters: boolean;
   /** At most FUEL_MAX. */
   fuel: number;
   /** A 32-bit integer that seeds `math.random`. */
@@ -82,6 +86,7 @@ export function newScriptRun(
     libraryName: '',
     functionName: null,
     isVersion74: false,
+    guardsCounters: true,
     firstKey: 0,
     keys: 0,
     fuel: 0,

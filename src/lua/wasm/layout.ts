@@ -51,11 +51,22 @@ export const FIELD = {
   FRAME_FUNCTION: 4,
   FRAME_TOP: 8,
   CLOSURE_IS_C: 6,
+  CLOSURE_UPVALUE_COUNT: 7,
   CLOSURE_POINTER: 16,
+  CLOSURE_UPVALUES: 20,
+  UPVALUE_VALUE: 8,
   VALUE_TYPE: 8,
+  STRING_HASH: 8,
   STRING_LENGTH: 12,
   STRING_BYTES: 16,
   TABLE_MARKS: 5,
+  /** `lsizenode`, `array`, `node` and `sizearray`. A node begins with its value. */
+  TABLE_NODES_LOG: 7,
+  TABLE_ITEMS: 12,
+  TABLE_NODES: 16,
+  TABLE_ITEM_COUNT: 28,
+  NODE_KEY: 16,
+  NODE_NEXT: 28,
   PROTO_PARAMETERS: 73,
   PROTO_STACK_SIZE: 75,
   DEBUG_WHAT: 12,
@@ -64,6 +75,7 @@ export const FIELD = {
 } as const;
 
 export const VALUE_BYTES = 16;
+export const NODE_BYTES = 32;
 export const FRAME_BYTES = 24;
 
 /** The one bit of a table's marks that the collector neither reads nor changes. */

@@ -1,9 +1,11 @@
 /** The libraries that workloads load. Most of their functions are scripts of family.ts. */
 
 import { complete } from '../../../../src/core/budget/job.ts';
+import { SINCE } from '../../../../src/core/capabilities.ts';
+import { STATUS } from '../../../../src/core/types.ts';
 import { bytesOf, textIn } from '../commands.ts';
 import { framed } from '../payloads.ts';
-import { FAMILY, type Known } from './family.ts';
+import { FAMILY, type Known, Stopped } from './family.ts';
 
 export interface KnownFunction extends Known {
   readonly name: string;
@@ -22,12 +24,16 @@ type Name = keyof typeof FAMILY;
 const scripts = (...names: Name[]): KnownFunction[] =>
   names.map((name) => ({ ...FAMILY[name], name, flag: null }));
 
-/** Each call finds the counter as the library's code has left it. */
+/** Each call finds the counter as the library's code has left it, and fails from the capability `libraryCounters` on. */
 const counter = (version: string): KnownFunction => ({
   name: 'count',
   flag: null,
   source: `calls = calls + 1 return redis.call('set', KEYS[1], '${version}:' .. calls)`,
-  run: ({ call, keys }) => call('SET', keys[0]!, `${version}:1`),
+  run({ call, keys, level }) {
+    const reply = call('SET', keys[0]!, `${version}:1`);
+    if (level >= SINCE.libraryCounters) throw new Stopped(STATUS.LIBRARY_STATE_CHANGED);
+    return reply;
+  },
 });
 
 const COMMON: readonly KnownFunction[] = [

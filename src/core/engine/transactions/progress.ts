@@ -16,6 +16,8 @@ export const RUN = {
   OUT_OF_MEMORY: 4,
   /** A step with the flag REQUIRED has failed. */
   FAILED: 5,
+  /** A function has changed a number of its library. */
+  COUNTED: 6,
 } as const;
 
 export class Progress {

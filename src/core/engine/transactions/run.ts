@@ -127,6 +127,7 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   else if (run === RUN.FAILED) lane.push(rows.status, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
+  else if (run === RUN.COUNTED) lane.push(STATUS.LIBRARY_STATE_CHANGED, 0, NONE, 0, 0);
   else if (progress.mustNotGrow && needsDiskSpace(draft))
     lane.push(progress.isForMemory ? STATUS.MEMORY_FULL : STATUS.DISK_FULL, 0, NONE, 0, 0);
   else if (exceedsQuota(state, draft)) {

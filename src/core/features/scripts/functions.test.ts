@@ -78,8 +78,8 @@ describe('with an engine to which all libraries have one SHA-1', () => {
 });
 
 test('a call sees neither earlier calls nor the cache', () => {
-  const body = "n = n + 1 t[#t + 1] = {} return {n, #t, tostring(t), collectgarbage('count')}";
-  const source = library('f', body, 'local n, t = 41, {}');
+  const body = "n = n .. 2 t[#t + 1] = {} return {n + 0, #t, tostring(t), collectgarbage('count')}";
+  const source = library('f', body, "local n, t = '4', {}");
   const uncached = configOf(new LuaEngine(readModule, 0));
   const replica = formed();
   run(replica, load(source), load(library('other', 'return 1')));
@@ -89,6 +89,26 @@ test('a call sees neither earlier calls nor the cache', () => {
   for (const each of [replica, copy, copy]) {
     expect(run(each, fcall('f'), fcall('other'), fcall('F'))).toBe(`${first} :1 ${first}`);
   }
+});
+
+describe('a function that counts in a variable of its library', () => {
+  const counting = load(
+    library('f', "n = n + 1 return redis.call('incrby', 'k', n)", 'local n = 0'),
+  );
+
+  test('fails, and its whole request changes nothing', () => {
+    const replica = formed();
+    run(replica, counting);
+    const { status } = replica.one(call(['SET', 'other', 'v'], fcall('f')));
+    expect(status).toBe(STATUS.LIBRARY_STATE_CHANGED);
+    expect(run(replica, ['EXISTS', 'k', 'other'])).toBe(':0');
+  });
+
+  test('sees the first value in each call at feature level 8', () => {
+    const replica = formed({ featureLevel: 8 });
+    run(replica, counting);
+    expect(run(replica, fcall('f'), fcall('f'))).toBe(':1 :2');
+  });
 });
 
 test('SCRIPT FLUSH and FLUSHALL leave the libraries, and FUNCTION FLUSH the scripts', () => {
@@ -107,9 +127,10 @@ test('a library is no script, even once it is in the cache', () => {
 });
 
 test('a long function pauses between turns, while other nodes use the engine', () => {
-  const count = "for n = 1, 3000 do total = total + redis.call('incr', 'k') end return total";
+  const count =
+    "for n = 1, 3000 do total = (total or 0) + redis.call('incr', 'k') end return total";
   const [replica, other] = [formed(), formed()];
-  for (const each of [replica, other]) run(each, load(library('f', count, 'local total = 0')));
+  for (const each of [replica, other]) run(each, load(library('f', count, 'local total')));
   const { state, out } = replica;
   const entry = commandsEntry(state.appliedIndex + 1, state.logTime, [call(fcall('f'))]);
   state.budget.limit = 1;

@@ -180,6 +180,7 @@ export class ScriptRunner {
     this.#run.revision = record.revision;
     this.#run.libraryName = call.library;
     this.#run.functionName = call.name;
+    this.#run.guardsCounters = this.#state.settings!.featureLevel >= SINCE.libraryCounters;
     this.#run.keys = keys;
     this.#run.seed = this.#context.call.hashOf(args.span(1));
     this.#start(call.flags, call.isReadOnly, out);
@@ -355,6 +356,7 @@ export class ScriptRunner {
     if (outcome === SCRIPT_OUTCOME.OUT_OF_FUEL) this.#context.progress.stop = RUN.OUT_OF_FUEL;
     else if (outcome === SCRIPT_OUTCOME.OUT_OF_MEMORY)
       this.#context.progress.stop = RUN.OUT_OF_MEMORY;
+    else if (outcome === SCRIPT_OUTCOME.COUNTED) this.#context.progress.stop = RUN.COUNTED;
     else if (outcome === SCRIPT_OUTCOME.ABORTED) this.#abort();
   }
 

@@ -43,10 +43,13 @@ test('a user has scripts only while it has keys, and a revoke says what remains'
   expect(await kv('revoke probe --read a:')).toContain('probe still has: channels &news*;');
   expect(await hasScripts()).toEqual([false, false]);
   await kv('grant probe --admin');
-  expect(await kv('revoke probe --admin')).toContain(
-    '0 revoked the rights of user probe\n' +
-      'probe still has: keys ~*; channels &news* &*; commands +@all -@admin\n' +
-      'That allows FLUSHALL. To take all keys too: kv user revoke probe --all --to ',
+  expect(await kv('revoke probe --admin')).toBe(
+    '0 revoked the rights of user probe\nprobe still has: channels &news*; commands -@all +@pubsub\n',
+  );
+  expect(await asProbe('GET|a:1')).toMatch(/^NOPERM/);
+  await kv('grant probe --all');
+  expect(await kv('revoke probe --command keys')).toContain(
+    'That allows FLUSHALL. To take all keys too: kv user revoke probe --all --to ',
   );
   expect(await kv('revoke probe --all')).toContain('probe has no keys or channels left');
   expect([await asProbe('FLUSHALL'), await hasScripts()]).toEqual([

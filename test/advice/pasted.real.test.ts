@@ -109,7 +109,9 @@ test('kv user revoke says how to take the remaining keys', async () => {
   const { node, address } = await start();
   await node.run('ACL SETUSER app on nopass ~* +@all');
   const flags = ['--to', address, ...(await secure(node))];
-  await pasteWell(adviceIn(await kv('user', 'revoke', 'app', '--admin', ...flags), 'user revoke'));
+  await pasteWell(
+    adviceIn(await kv('user', 'revoke', 'app', '--command', '@admin', ...flags), 'user revoke'),
+  );
   expect(await kv('user', 'list', ...flags)).not.toMatch(/^app\t.*~\*/m);
 });
 

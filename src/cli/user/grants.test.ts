@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { commandRules } from '../../core/access/command-rules.ts';
-import { accountOf, rulesOf } from '../../core/access/rules.ts';
+import { ACCESS } from '../../core/access/rights.ts';
+import { type Account, accountOf, rightsOf, rulesOf } from '../../core/access/rules.ts';
+import { mayRun } from '../../core/protocol/resp/table.ts';
 import { changedBy, firstRules, type GrantFlags, grantRules, revokeRules } from './grants.ts';
 
 test('--etcd gives neither commands nor other keys', () => {
@@ -37,5 +39,69 @@ test('a new right does not bring back a command that was taken by name', () => {
     '-@admin',
     '-flushall',
   ]);
-  expect(after({ admin: true })).toEqual(['+@all', '-flushall']);
+  expect(after({ admin: true })).toContain('-flushall');
+});
+
+/** Everything that the user can do with some keys and channels, by its commands and its patterns. */
+function powersOf(account: Account): string[] {
+  const rights = rightsOf(account);
+  const names = ['shop:1', 'payroll:1'];
+  const may = (command: string) => mayRun(rights, command);
+  const onKeys = (command: string, access: number) =>
+    names
+      .filter((name) => may(command) && rights.allowsKeys(access, 0, name))
+      .map((name) => `${command} ${name}`);
+  return [
+    ...['get', 'hgetall', 'keys'].flatMap((command) => onKeys(command, ACCESS.READ)),
+    ...['set', 'del', 'flushall'].flatMap((command) => onKeys(command, ACCESS.WRITE)),
+    ...names.filter((name) => may('publish') && rights.allowsChannels(name)),
+    ...['acl|setuser', 'config|set', 'script|flush'].filter(may),
+  ];
+}
+
+const USERS = [
+  '',
+  '~shop:* +@all -@admin',
+  '%R~shop:* &shop:* +@all -@admin',
+  '~shop:* +@all -@dangerous',
+  '~shop:* +@all -flushall -@dangerous -@hash',
+  '~shop:* +@all -@admin -@scripting',
+  '~shop:* +@read',
+  '~shop:* &shop:* +ping',
+  '&shop:* +@pubsub',
+  '+@read +@backup',
+];
+
+const GRANTS: GrantFlags[] = [
+  { admin: true },
+  { read: ['payroll:*'] },
+  { readWrite: ['payroll:*'] },
+  { channel: ['payroll:*'] },
+];
+
+test.each(USERS)('a revocation takes back what its grant gave to the user "%s"', (rules) => {
+  const before = accountOf(rules.split(' ').filter((rule) => rule !== ''))!;
+  for (const flags of GRANTS) {
+    const granted = accountOf([...rulesOf(before), ...grantRules(flags, before)])!;
+    const revoked = accountOf([...rulesOf(granted), ...revokeRules(flags, granted)])!;
+    expect(powersOf(granted)).toEqual(expect.arrayContaining(powersOf(before)));
+    expect(powersOf(revoked), JSON.stringify(flags)).toEqual(powersOf(before));
+    if (flags.admin !== true) continue;
+    const ofAdmin = ['get payroll:1', 'set payroll:1', 'payroll:1', 'acl|setuser'];
+    expect(powersOf(granted)).toEqual(expect.arrayContaining(ofAdmin));
+  }
+});
+
+test('a user whose commands were chosen by name has the same ones after it was an admin', () => {
+  const before = accountOf(['~shop:*', '+get', '+set'])!;
+  const granted = changedBy(grantRules({ admin: true }, before), before);
+  expect(powersOf(granted)).toContain('set payroll:1');
+  expect(powersOf(changedBy(revokeRules({ admin: true }, granted), granted))).toEqual(
+    powersOf(before),
+  );
+});
+
+test('revoking --admin from a user who is no admin leaves its keys', () => {
+  const account = accountOf(firstRules({ all: true }))!;
+  expect(changedBy(revokeRules({ admin: true }, account), account)).toEqual(account);
 });

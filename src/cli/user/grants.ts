@@ -2,11 +2,25 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { AccessError } from '../../client/access.ts';
-import { CATEGORY_NAMES, RIGHT } from '../../core/access/categories.ts';
+import { CATEGORY_NAMES, classOf, RIGHT } from '../../core/access/categories.ts';
 import { roleRule } from '../../core/access/etcd-rules.ts';
-import { escapePattern } from '../../core/access/rights.ts';
-import { type Account, accountOf, applyRule, etcdRule, rightsOf } from '../../core/access/rules.ts';
-import { isCommandName } from '../../core/protocol/resp/table.ts';
+import {
+  ACCESS,
+  EVERY_DATABASE,
+  escapePattern,
+  type Grant,
+  type Rights,
+} from '../../core/access/rights.ts';
+import {
+  type Account,
+  accountOf,
+  applyRule,
+  channelRule,
+  etcdRule,
+  keyRule,
+  rightsOf,
+} from '../../core/access/rules.ts';
+import { COMMANDS, isCommandName } from '../../core/protocol/resp/table.ts';
 import { databaseNumber } from '../options/arguments.ts';
 
 export interface GrantFlags {
@@ -59,7 +73,7 @@ export const withGrants = (command: Command): Command =>
     )
     .option('--all', 'the right to use every key and channel')
     .option('--backup', 'the right to read every key, and to take backups')
-    .option('--admin', 'the right to manage users, settings and nodes; granting it includes --all');
+    .option('--admin', 'the right to manage users, settings and nodes; it includes --all');
 
 export const withExceptions = (command: Command): Command =>
   command.option('--except <name>', 'forbid this command or @category; repeatable', commands);
@@ -115,36 +129,66 @@ function namesKeys(flags: GrantFlags): boolean {
 
 /** A user with keys gets the commands of a program. Any other gets only what its rights need. */
 export function firstRules(flags: GrantFlags): string[] {
-  const commands = namesKeys(flags) ? ['+@all', '-@admin'] : [];
+  const commands = flags.admin === true ? ['+@all'] : namesKeys(flags) ? ['+@all', '-@admin'] : [];
   return [...commands, ...grantRules(flags, accountOf(commands)!)];
 }
 
-/** Adds the commands that the new rights need. Scripts come with the first keys. */
+/**
+ * Adds the commands that the new rights need. Scripts come with the first keys.
+ *
+ * A user does not record who gave what. So a grant adds no more than `revokeRules` can take back, and
+ * `--admin` adds no commands on keys or channels beside those that were chosen by name.
+ */
 export function grantRules(flags: GrantFlags, account: Account): string[] {
   const { keys, exceptions } = account;
   const rights = rightsOf(account);
   const { read, write, readWrite, channel, all, backup, admin } = withoutEtcd(flags);
+  const allOf = (right: number) => all ?? (runsSome(rights, right) ? undefined : admin);
+  const hasFirstKeys = keys.length === 0 && (namesKeys(flags) || admin === true);
   const needs = [
-    [read ?? readWrite ?? all ?? backup, RIGHT.READ, '+@read'],
-    [write ?? readWrite ?? all, RIGHT.WRITE, '+@write'],
-    [channel ?? all, RIGHT.PUBSUB, '+@pubsub'],
-    [keys.length === 0 && namesKeys(flags) ? true : undefined, RIGHT.SCRIPTING, '+@scripting'],
+    [read ?? readWrite ?? backup ?? allOf(RIGHT.READ), RIGHT.READ, '+@read'],
+    [write ?? readWrite ?? allOf(RIGHT.WRITE), RIGHT.WRITE, '+@write'],
+    [channel ?? allOf(RIGHT.PUBSUB), RIGHT.PUBSUB, '+@pubsub'],
+    [hasFirstKeys ? true : undefined, RIGHT.SCRIPTING, '+@scripting'],
     [backup, RIGHT.BACKUP, '+@backup'],
-    [admin, RIGHT.ADMIN, '+@all'],
   ] as const;
   const lacking = needs.filter(([flag, right]) => flag !== undefined && !rights.has(right));
   const added: string[] = lacking.map(([, , rule]) => rule);
   // These are said again, or `--write` would bring back a FLUSHALL that was taken by name.
   const kept = added.length === 0 ? [] : exceptions.filter((rule) => !isUndone(rule, added));
+  const isNewAdmin = admin === true && !rights.has(RIGHT.ADMIN);
+  const asAdmin = isNewAdmin ? ['+@admin', ...exceptions.filter((it) => /^-[^@]/.test(it))] : [];
   const everything = (all ?? admin) === true ? ['~*', '&*'] : [];
   const named = commandRulesOf(flags.command, flags.except);
   // `-@all` takes the right to back up too.
   const last = backup === true && named.includes('-@all') ? ['+@backup'] : [];
-  return [...nameRules(flags), ...everything, ...added, ...kept, ...named, ...last];
+  const names = [...unusedAccess(rights, added), ...nameRules(flags), ...everything];
+  return [...names, ...added, ...kept, ...asAdmin, ...named, ...last];
 }
 
 const isUndone = (rule: string, added: readonly string[]): boolean =>
-  added.includes('+@all') ? rule[1] === '@' : added.includes(`+${rule.slice(1)}`);
+  added.includes(`+${rule.slice(1)}`);
+
+/** Whether the user may run a command that has one of these RIGHT bits. */
+const runsSome = (rights: Rights, classes: number): boolean =>
+  COMMANDS.some((command) => (classOf(command) & classes) !== 0 && rights.allows(command));
+
+/** Takes from the user's patterns the access that no command could use, and that the added ones would open. */
+function unusedAccess(rights: Rights, added: readonly string[]): string[] {
+  const opens = (rule: string, users: number) => added.includes(rule) && !runsSome(rights, users);
+  const [reading, writing] = [RIGHT.READ | RIGHT.KEYS, RIGHT.WRITE | RIGHT.FLUSH];
+  // Most writes also need the access to read.
+  const unused =
+    (opens('+@read', reading | writing) ? ACCESS.READ : 0) |
+    (opens('+@write', writing) ? ACCESS.WRITE : 0);
+  const keys = rights.keys.map((grant) => ({ ...grant, access: grant.access & unused }));
+  const channels = opens('+@pubsub', RIGHT.PUBSUB) ? rights.channels : [];
+  const rules = [
+    ...keys.filter(({ access }) => access !== 0).map(keyRule),
+    ...channels.map(channelRule),
+  ];
+  return rules.map((rule) => `-${rule}`);
+}
 
 /** The account as the rules leave it. */
 export function changedBy(rules: readonly string[], account: Account): Account {
@@ -153,15 +197,35 @@ export function changedBy(rules: readonly string[], account: Account): Account {
   return after;
 }
 
-/** Scripts go with the last keys: SCRIPT FLUSH needs no key, and hits every other user. */
+/** Takes back what `grantRules` gives for the same flags. */
 export function revokeRules(flags: GrantFlags, account: Account): string[] {
-  const etcdKeys = flags.all === true ? changedBy(namedRevokes(flags), account).etcdKeys : [];
-  const etcdRoles = flags.all === true ? account.etcdRoles : [];
-  const forEtcd = [...etcdKeys.map(etcdRule), ...etcdRoles.map(roleRule)];
-  const rules = [...namedRevokes(flags), ...forEtcd.map((rule) => `-${rule}`)];
-  const after = rightsOf(changedBy(rules, account));
-  const losesAll = namesKeys(flags) && after.keys.length === 0 && !after.has(RIGHT.ADMIN);
-  return losesAll ? [...rules, '-@scripting'] : rules;
+  const named = namedRevokes(flags);
+  const { keys, channels, etcdKeys, etcdRoles } = changedBy(named, account);
+  const losesAdmin = flags.admin === true && rightsOf(account).has(RIGHT.ADMIN);
+  const ofAdmin = [
+    ...keys.filter(isEverything).map(keyRule),
+    ...channels.filter(isEverything).map(channelRule),
+  ];
+  const ofAll = [...etcdKeys.map(etcdRule), ...etcdRoles.map(roleRule)];
+  const included = [...(losesAdmin ? ofAdmin : []), ...(flags.all === true ? ofAll : [])];
+  const rules = [...named, ...included.map((rule) => `-${rule}`)];
+  const losesNames =
+    losesAdmin || namesKeys(flags) || (flags.channel ?? flags.backup) !== undefined;
+  return losesNames ? [...rules, ...needlessCommands(rightsOf(changedBy(rules, account)))] : rules;
+}
+
+const isEverything = ({ name, isPrefix, database }: Grant): boolean =>
+  isPrefix && name === '' && database === EVERY_DATABASE;
+
+/** Commands go with the last keys, because some need none. SCRIPT FLUSH even hits every other user. */
+function needlessCommands(rights: Rights): string[] {
+  if (rights.keys.length > 0 || rights.has(RIGHT.ADMIN)) return [];
+  return [
+    ...(rights.has(RIGHT.BACKUP) ? [] : ['-@read']),
+    '-@write',
+    ...(rights.channels.length > 0 ? [] : ['-@pubsub']),
+    '-@scripting',
+  ];
 }
 
 function namedRevokes(flags: GrantFlags): string[] {

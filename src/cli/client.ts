@@ -63,13 +63,10 @@ export function register(program: Command): void {
     .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
-    .option(
-      '--files',
-      'read a value @name of PUT, SET or EVAL from that file, and - from standard input',
-    )
+    .option('--files', 'read a value @name of PUT or SET from that file, and - from standard input')
     .option(
       '--no-files',
-      'take the values @name and - as text, which is the default, and print no note',
+      'take the values @name and - as text without a note, and read no script from a file',
     );
   const parseOptions = command.parseOptions.bind(command);
   command.parseOptions = (args) => {

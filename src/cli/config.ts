@@ -160,14 +160,15 @@ function printSettings(settings: Fields, { output }: ConfigFlags): void {
   process.stdout.write(settingsText(settings, formOf(output)));
 }
 
-/** A table has the names and units that people write. The other forms have those of JSON. */
+/** JSON has its own names. The other forms have the names and values that `kv config set` takes. */
 function settingsText(settings: Record<string, unknown>, form: OutputForm): string {
   if (form === 'json' || form === 'jsonl') return `${JSON.stringify(settings)}\n`;
   const rows = Object.entries(settings).map(([name, value]) => {
-    const setting = form === 'table' ? findSetting(name) : null;
-    return setting === null
-      ? [name, plainText(value)]
-      : [setting.name, settingText(setting, value)];
+    const setting = findSetting(name);
+    if (setting === null) return [name, plainText(value)];
+    // The raw form has plain numbers, except where only JSON's name has the unit.
+    const hasUnit = form === 'table' || setting.key.endsWith('Ms');
+    return [setting.name, hasUnit ? settingText(setting, value) : plainText(value)];
   });
   return textIn(form, { columns: [column('SETTING'), column('VALUE')], rows, items: [] });
 }

@@ -12,7 +12,7 @@ import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
 import { type Address, addressText, isWildcard, parseAddresses } from '../client/address.ts';
-import { denialIn, httpGet, readinessIn } from '../client/http.ts';
+import { denialIn, httpGet, readinessIn, withoutAlias } from '../client/http.ts';
 import { DEFAULT_PORT, ownNodeValue } from './configuration/own-node.ts';
 import {
   type AccessFlags,
@@ -101,7 +101,10 @@ export async function problemOf(
   const page = await httpGet(address, '/readyz?verbose', timeoutMs, access);
   const readiness = readinessIn(page);
   if (typeof readiness !== 'string' && readiness.isReady) return null;
-  const why = typeof readiness === 'string' ? readiness : readiness.notes.join('; ') || 'not ready';
+  const why =
+    typeof readiness === 'string'
+      ? readiness
+      : readiness.notes.map(withoutAlias).join('; ') || 'not ready';
   const { code, detail } = denialIn(page) ?? failure('CLUSTER_UNHEALTHY', why);
   return failure(code, `${addressText(address)}: ${detail}`);
 }

@@ -87,10 +87,11 @@ test('kv status takes the addresses that it prints', async () => {
 test('kv config get prints the named settings', async () => {
   const get = (names: string) => kv(`config get ${names} ${addressOf('port')}`);
   expect(await get('durability')).toEqual({ status: 0, text: 'durability\tdurable\n' });
-  expect((await get('sessions-max maxmemory-p*')).text.match(/^\w+/gm)).toEqual([
-    'sessionsMax',
-    'maxmemoryPolicy',
-    'maxmemoryPrefixes',
+  expect((await get('sessions-max maxmemory-p*')).text.match(/^[\w-]+/gm)).toEqual([
+    'sessions-max',
+    'maxmemory-policy',
+    'maxmemory-prefixes',
   ]);
+  expect((await get('election-timeout')).text).toMatch(/^election-timeout\t\d+m?s\n$/);
   expect(await get('qouta')).toEqual({ status: 2, text: expect.stringContaining('are quota, ') });
 });

@@ -7,7 +7,7 @@ import type { Word, Words } from './words.ts';
 export class BadArguments extends Error {}
 
 /** Returns the bytes that an unquoted value stands for, or null if it is just text. */
-export type ValueSource = (text: ByteString) => Uint8Array | null;
+export type ValueSource = (text: ByteString, kind: 'value' | 'script') => Uint8Array | null;
 
 export const TEXT_ONLY: ValueSource = () => null;
 
@@ -55,16 +55,18 @@ export class Arguments {
   /** A value that may name a file. */
   value(extent: 'next' | 'rest'): Uint8Array {
     const { text, isQuoted } = found(this.#words[extent](), 'value');
-    return (isQuoted ? null : this.#source(text)) ?? toBytes(text);
+    return (isQuoted ? null : this.#source(text, 'value')) ?? toBytes(text);
   }
 
   /** Lua source, or the file that holds it. No script begins with `@`. */
   script(): ByteString {
     const { text, isQuoted } = found(this.#words.script(), 'script');
-    const bytes = isQuoted ? null : this.#source(text);
+    const bytes = isQuoted ? null : this.#source(text, 'script');
     if (bytes !== null) return Buffer.from(bytes).toString('latin1');
     if (isQuoted || !text.startsWith('@')) return text;
-    throw new BadArguments(`the file ${quoted(text.slice(1))} is read only with --files`);
+    throw new BadArguments(
+      `${quoted(text)} is no script, and no file is read here; nothing was sent`,
+    );
   }
 
   /** A bare (nil) is null. Single quotes are text here, as in the rest of a line that stored them. */

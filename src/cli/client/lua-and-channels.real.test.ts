@@ -31,7 +31,11 @@ function open(form: Form = 'text', input: 'prompt' | 'script' = 'script', isTTY 
   );
   const streams = { stdout: Object.assign(stdout!, { isTTY }), stderr: stderr! };
   const printer = new Printer({ form, ...streams, isOneShot: false });
-  const source = valueSource({ input, hasFiles: input === 'prompt', note: () => {} });
+  const source = valueSource({
+    input,
+    hasFiles: input === 'prompt' ? null : false,
+    note: () => {},
+  });
   return {
     said,
     client: connector.client,
@@ -99,16 +103,14 @@ describe('a script', () => {
     );
   });
 
-  test('a file is read only with --files', async () => {
+  test('a file is read, except with --no-files', async () => {
     const file = join(stage.directory, 'a.lua');
     writeFileSync(file, '-- a comment\nreturn ARGV[1] .. "!"\n');
     const { said, input, done } = atPrompt();
     input.end(`EVAL @${file} 0 a\r`);
     await done;
     expect(said.out).toBe('a!\n');
-    expect(await piped(`EVAL @${file} 0 a\n`)).toMatch(
-      /^MALFORMED the file .* is read only with --files/,
-    );
+    expect(await piped(`EVAL @${file} 0 a\n`)).toMatch(/^MALFORMED .* no file is read here/);
   });
 });
 

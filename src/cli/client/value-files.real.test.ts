@@ -16,6 +16,7 @@ const stage = stageOfAll(1);
 beforeAll(() => {
   writeFileSync(join(stage.directory, 'photo'), BYTES, 'latin1');
   writeFileSync(join(stage.directory, 'empty'), '');
+  writeFileSync(join(stage.directory, 'set.lua'), "return redis.call('set', 'k', ARGV[1])");
 });
 
 /** `kv` in the shell line is the client. Returns what the key `k` holds afterwards. */
@@ -43,7 +44,9 @@ test.each([
   ['kv PUT k @photo --files', BYTES, 0, /^$/],
   ['kv --files PUT k @missing', 'old', 2, /does not exist; nothing was sent/],
   ['kv --files PUT k @/dev/zero', 'old', 2, /over 8 MiB/],
-  ['kv EVAL @photo 0', 'old', 2, /is read only with --files/],
+  ['kv EVAL @set.lua 0 @photo', '@photo', 0, /^$/],
+  ['kv EVAL @missing 0', 'old', 2, /does not exist; nothing was sent/],
+  ['kv --no-files EVAL @set.lua 0 v', 'old', 2, /no file is read here/],
   ['cat photo | kv PUT k -', '-', 0, /with --files it names standard input/],
   ['cat photo | kv --files PUT k -', BYTES, 0, /^$/],
   ['kv --files PUT k - < empty', '', 0, /^$/],

@@ -1,6 +1,7 @@
 /**
- * `@file` and `-` as the value of PUT or SET, or as a script. Both are also valid text, which often
- * comes from other people. So they name a file and standard input only with `--files`.
+ * `@file` and `-` as the value of PUT or SET, or as a script. Both are also valid values, which often
+ * come from other people. So they name a file and standard input only with `--files`. No script begins
+ * with `@`, so a script's file needs no flag.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
@@ -10,7 +11,7 @@ import { BadArguments, quoted, TEXT_ONLY, type ValueSource } from './arguments.t
 
 export interface ValueFileOptions {
   readonly input: 'command' | 'prompt' | 'script';
-  /** `--files` or `--no-files`; null without either, which is `--no-files` with a note. */
+  /** `--files` or `--no-files`; null without either, which reads only the files of scripts. */
   readonly hasFiles: boolean | null;
   readonly note: (line: string) => void;
 }
@@ -21,10 +22,11 @@ const RETRY_MS = 5;
 export function valueSource({ input, hasFiles, note }: ValueFileOptions): ValueSource {
   if (hasFiles === false) return TEXT_ONLY;
   let hasNoted = false;
-  return (text) => {
+  return (text, kind) => {
     const isFile = text.length > 1 && text.startsWith('@');
     if (!isFile && (text !== '-' || input !== 'command')) return null;
-    if (hasFiles) return isFile ? readFile(text) : readAll(STANDARD_INPUT, 'standard input');
+    if (isFile && (hasFiles || kind === 'script')) return readFile(text);
+    if (hasFiles) return readAll(STANDARD_INPUT, 'standard input');
     // The note must not depend on the file, or it would tell the text's author which files exist.
     const origin = isFile ? 'a file' : 'standard input';
     if (!hasNoted) note(`${quoted(text)} is taken as text; with --files it names ${origin}`);

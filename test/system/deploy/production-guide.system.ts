@@ -92,7 +92,7 @@ async function formOpenCluster(reader: Reader): Promise<void> {
 async function upgrade(reader: Reader): Promise<void> {
   const { follow, onNodes, verify } = reader;
   copyRelease(reader);
-  assert.match(await follow('Upgrade'), new RegExp(`featureLevel\t${FEATURE_LEVEL_MAX}\n`));
+  assert.match(await follow('Upgrade'), new RegExp(`feature-level\t${FEATURE_LEVEL_MAX}\n`));
   await onNodes('cmp kv /proc/$(systemctl show -P MainPID apex-kv)/exe');
   for (const log of await onNodes('journalctl -u apex-kv -o cat')) {
     assert.match(log, /"event":"node.stopped"/);

@@ -96,7 +96,7 @@ async function changeWithKill(site: Site, words: string[], victimOf: Victim | nu
  */
 export async function heal(site: Site): Promise<string> {
   const { cluster } = site;
-  await untilSaid(site, /healAfterMs\t1000/, 'config', 'set', 'heal-after', '1s');
+  await untilSaid(site, /heal-after\t1s/, 'config', 'set', 'heal-after', '1s');
   const dead = IS_SHORT ? 1 : await cluster.untilLeader(site.ids);
   const before = await heldBy(site, dead);
   site.ids = site.ids.filter((id) => id !== dead);
@@ -107,7 +107,7 @@ export async function heal(site: Site): Promise<string> {
     view.groups.every(isWhole),
   );
   // A busy machine must not look like another death.
-  await untilSaid(site, /healAfterMs\t600000/, 'config', 'set', 'heal-after', '10m');
+  await untilSaid(site, /heal-after\t10m/, 'config', 'set', 'heal-after', '10m');
 
   const logged = cluster.output(dead).length;
   cluster.start(dead);
@@ -134,7 +134,7 @@ export async function stops(site: Site): Promise<string> {
     (await viewOf(site, 'a view', () => true)).groups.map((it) => it.homes);
   const before = await placed();
   await untilSaid(site, /^paused/, 'group', 'pause-healing');
-  await untilSaid(site, /healAfterMs\t1000/, 'config', 'set', 'heal-after', '1s');
+  await untilSaid(site, /heal-after\t1s/, 'config', 'set', 'heal-after', '1s');
   // They share a zone, so every group keeps its quorum.
   site.ids = [2, 3, 5, 6];
   await cluster.end(1, 'SIGKILL');
@@ -149,7 +149,7 @@ export async function stops(site: Site): Promise<string> {
   await untilSaid(site, /nodes 1, 4 are dead, so healing has stopped/, 'doctor');
   assert.match((await cluster.get(2, '/metrics'))!, /^apex_groups_healing_stopped 1$/m);
   assert.deepEqual(await placed(), before);
-  await untilSaid(site, /healAfterMs\t600000/, 'config', 'set', 'heal-after', '10m');
+  await untilSaid(site, /heal-after\t10m/, 'config', 'set', 'heal-after', '10m');
   await cluster.bringBack(1, 4);
   site.ids = cluster.ids;
   await site.kv(['group', 'wait', '--timeout', '3m']);

@@ -79,6 +79,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   // The short size has fixed seeds. The full one has 144 new seeds, and the mutants.
   { name: 'whole-copies', seconds: [40, 620], large: '', hasDeadlines: true },
   { name: 'secured', seconds: [450, 450], list: 'full', hasDeadlines: true, programs: KUBERNETES },
+  { name: 'protected-mode', seconds: [15, 15], list: 'full', hasDeadlines: true },
   { name: 'peer-secret', seconds: [20, 90], hasDeadlines: true },
   { name: 'cold-redis', seconds: [30, 120], large: '', hasDeadlines: true },
   { name: 'large-file', seconds: [40, 40], large: '', list: 'full', hasDeadlines: true },

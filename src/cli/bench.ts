@@ -275,6 +275,7 @@ async function bench(plan: Plan, { fill, json }: BenchFlags, runThem: Runner): P
 
 const CODE_OF_REDIS: Readonly<Record<string, string>> = {
   NOAUTH: 'AUTH_REQUIRED',
+  DENIED: 'PROTECTED_MODE',
   NOPERM: 'FORBIDDEN',
 };
 

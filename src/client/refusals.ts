@@ -21,6 +21,7 @@ const CODE_OF_WORD: ReadonlyMap<string, RefusalCode> = new Map([
   ['NOAUTH', 'AUTH_REQUIRED'],
   ['WRONGPASS', 'AUTH_FAILED'],
   ['NOPERM', 'FORBIDDEN'],
+  ['DENIED', 'PROTECTED_MODE'],
   ['LOADING', 'UNAVAILABLE'],
   ['CLUSTERDOWN', 'UNAVAILABLE'],
   ['TRYAGAIN', 'UNAVAILABLE'],

@@ -8,6 +8,7 @@ const DENIALS = [
   'AUTH_REQUIRED',
   'AUTH_FAILED',
   'FORBIDDEN',
+  'PROTECTED_MODE',
   'TLS_REQUIRED',
   'TLS_FAILED',
 ] as const;

@@ -74,6 +74,8 @@ export interface NodeConfig extends RaftTuning {
   readonly balanceMs: number;
   /** The users with which this node closes an open cluster (core/access/first-users.ts). Empty: none. */
   readonly firstUsers: string;
+  /** Whether clients at public addresses need a password or a certificate (core/access/outsiders.ts). */
+  readonly isProtected: boolean;
   /** Whether the node says LOADING until it knows the cluster's present settings (routing/outage.ts). */
   readonly saysLoadingAtStart: boolean;
   /** The lowest feature level at which the node serves (lifecycle/old-level.ts). */
@@ -203,6 +205,7 @@ export const NODE_DEFAULTS = {
   capacityBytes: 0,
   balanceMs: 500,
   firstUsers: '',
+  isProtected: true,
   saysLoadingAtStart: false,
   levelMin: SERVED_LEVEL_MIN,
   raisesLevel: false,

@@ -242,6 +242,7 @@ export class Node implements NodeDriver {
     this.state = expectChanges(state);
     const { logins } = state.connections;
     logins.users.firstUsers = config.firstUsers;
+    logins.accessControl.isProtected = config.isProtected;
     logins.load('', 0);
     logins.users.isKnown = false;
     logins.accessControl.refusals.witness = logins.witness(() => state.wall);

@@ -20,7 +20,7 @@ import { doctorRoutes } from './doctor/routes.ts';
 import { etcdHistory, etcdKeys } from './etcd/keys.ts';
 import { groupsView } from './groups/view.ts';
 import type { Host } from './host.ts';
-import { Authorizer, CHANGE_HEADER } from './http/access.ts';
+import { Authorizer, CHANGE_HEADER, denial } from './http/access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './http/answer.ts';
 import { type Caller, Callers } from './http/callers.ts';
 import { LocalConnectors } from './http/connectors.ts';
@@ -110,7 +110,7 @@ export class Api {
     const keys = new Keys(this.#connectors);
     const trail = new TrailWriter(sources);
     this.#routes = [
-      ...this.#pageRoutes(),
+      ...this.#pageRoutes(callers),
       ...this.#clusterRoutes(),
       ...loginRoutes({ log: sources.log, callers, logins, members }),
       ...new MemberRoutes(sources, members, this.#connectors).routes(),
@@ -165,11 +165,15 @@ export class Api {
     return exchange.response.destroyed ? null : route.answer(exchange, verdict);
   }
 
-  #pageRoutes(): Route[] {
+  #pageRoutes(callers: Callers): Route[] {
     const page = new Page();
     const toPage = (): Answer => withHeaders(text(302, 'see /ui/\n'), { location: 'ui/' });
-    const file = ({ rest, request }: Exchange): Promise<Answer> =>
-      page.answer(rest, request.headers, this.#addressesFor(request));
+    const file = async ({ rest, request }: Exchange): Promise<Answer> => {
+      // With users, the page is the way to log in.
+      const refused = callers.hasUsers ? null : callers.whyKeptOut(request);
+      if (refused !== null) return denial(refused, request);
+      return await page.answer(rest, request.headers, this.#addressesFor(request));
+    };
     return [
       { ...OPEN, path: '/', answer: toPage },
       { ...OPEN, path: '/ui', answer: toPage },

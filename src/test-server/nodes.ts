@@ -263,6 +263,8 @@ export class Nodes {
     const named = { ...INITIAL_NAMED, spreadPrefixes: this.#options.spreadPrefixes };
     return {
       ...NODE_DEFAULTS,
+      // Its controls are open to whoever reaches it, and it warns of that.
+      isProtected: false,
       id,
       ids,
       addresses: new Map(ids.map((each) => [each, this.#options.address])),

@@ -302,3 +302,13 @@ test('a cluster with first users is closed from its start, and they enter the lo
   const replies = new ScriptedRedisClient(scenario, 2).ask('AUTH admin pw', 'AUTH admin new');
   expect(replies).toEqual([error('WRONGPASS'), OK]);
 });
+
+test('a client at a public address acts only as a user who has a password', () => {
+  const { scenario, leader, admin } = start();
+  const outsider = new ScriptedRedisClient(scenario, leader, '192.0.2.1:5000');
+  const denied = error('DENIED PROTECTED_MODE .*--protected-mode off');
+  expect(outsider.ask('SET k v', 'AUTH default any', 'GET k')).toEqual([denied, OK, denied]);
+  expect(admin.ask('ACL SETUSER app on >pw ~* +@all')).toEqual([OK]);
+  const replies = outsider.ask('AUTH app pw', 'SET k v', 'RESET', 'GET k');
+  expect(replies).toEqual([OK, OK, '+RESET\r\n', denied]);
+});

@@ -32,7 +32,7 @@ type Single = Exclude<Reply, List | Keys | { kind: 'nested' | 'text' | 'message'
 const LINE_END = Uint8Array.of(0x0a);
 const TAB = Uint8Array.of(0x09);
 /** Redis' words for a refusal that exits with 7. */
-const DENIALS: readonly string[] = ['NOAUTH', 'WRONGPASS', 'NOPERM'];
+const DENIALS: readonly string[] = ['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED'];
 const NOTHING = new Uint8Array(0);
 
 export const isError = (reply: Reply): reply is Refused | Mistake =>

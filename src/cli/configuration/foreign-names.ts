@@ -32,7 +32,6 @@ const REDIS: readonly Row[] = [
   ['rename-command', 'Commands keep their names. Take this one from each user with `kv user grant NAME --except COMMAND`.', 'security'],
   ['include', 'A node reads one file. `kv config translate` makes it of a redis.conf and the files that it includes.', 'security'],
   ['masterauth masteruser primaryauth primaryuser', `Peers have no password. ${PEER_CERTIFICATES}`, 'security'],
-  ['protected-mode', 'Only this machine reaches a node, unless --listen names another address. Then give --requirepass-file too.'],
   ['tls-port', 'TLS uses the same --port. Turn it on with --tls require.', 'security'],
   ['tls-cert-file', 'Use --tls-cert, with --tls require.', 'security'],
   ['tls-key-file', 'Use --tls-key, with --tls require.', 'security'],

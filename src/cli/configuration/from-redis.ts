@@ -135,6 +135,8 @@ function translateAddress(to: Translation, files: RedisFiles, needsLogin: boolea
     );
   } else if (bind === null) to.set('listen', host);
   else to.carry(bind, 'listen', host);
+  if (!needsLogin && !isLoopback(`${to.get('listen')}`))
+    to.carry(protection!, 'protected-mode', 'off');
   if (to.get('listen') !== host || host === '::') return;
   const lost = hosts.filter((it) => it !== host && !(host === '0.0.0.0' && /^[\d.]+$/.test(it)));
   const text = `A node listens on one address, here ${host}. Set listen to "::" for all addresses, of IPv6 and of IPv4.`;

@@ -286,3 +286,13 @@ test('an option is not called unknown because a later line has a value that does
   expect(warned).toEqual(['maxclients']);
   expect(text).toContain('It is replaced by line 2.');
 });
+
+test('protected mode stays on, unless Redis was open to the network without it', () => {
+  const modeOf = (source: string) => translated(source).values['protected-mode'];
+  const sources = ['bind *', 'bind *\nrequirepass x', 'bind 127.0.0.1'];
+  expect(sources.map((it) => modeOf(`${it}\nprotected-mode no`))).toEqual([
+    'off',
+    undefined,
+    undefined,
+  ]);
+});

@@ -54,6 +54,7 @@ export interface ServeFlags extends PasswordFlags, JoinLoginFlags {
   readonly walDir: string;
   readonly debug: boolean;
   readonly listen: string;
+  readonly protectedMode: 'on' | 'off';
   readonly advertise: string | null;
   readonly peerPort: number | null;
   /** The settings that were given for a new cluster. */
@@ -127,6 +128,12 @@ export function serveOptions(): Option[] {
     new Option('--listen <address>', 'the address to listen on')
       .argParser(host)
       .default('127.0.0.1'),
+    // Those who know this flag from Redis write `yes` and `no`.
+    onOffOption(
+      '--protected-mode <mode>',
+      'refuse clients at public addresses that have neither a password nor a certificate',
+      'on',
+    ).argParser((text) => (text === '' || boolean(text) ? 'on' : 'off')),
     new Option('--advertise <host>', 'the name under which clients reach this node').argParser(
       host,
     ),

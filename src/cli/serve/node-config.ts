@@ -57,6 +57,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
       },
       flags.settings,
     ),
+    isProtected: isProtected(flags),
     raisesLevel: flags.raiseLevel,
     zone: flags.zone ?? NODE_DEFAULTS.zone,
     replicas: replicas ?? NODE_DEFAULTS.replicas,
@@ -71,6 +72,10 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     limits: { ...limits, connectionsMax: CLIENTS_MAX },
   };
 }
+
+/** A node that requires certificates has checked every client. */
+const isProtected = ({ protectedMode, tls }: ServeFlags): boolean =>
+  protectedMode === 'on' && tls?.requiresClientCertificates !== true;
 
 /** Peers on a loopback address share this machine. */
 export const memoryLimitOf = ({ memoryLimit, peers, id }: ServeFlags): number =>
@@ -122,10 +127,11 @@ export const warningsOf = ({ settings: { durability } }: ServeFlags): string[] =
     : [];
 
 /** The warning for a cluster that is open. Null: only this machine reaches the node. */
-export const exposureOf = ({ listen }: ServeFlags): string | null =>
-  isLoopback(listen)
-    ? null
-    : `anyone who reaches ${listen} can read and write: there is no authentication`;
+export function exposureOf(flags: ServeFlags): string | null {
+  if (isLoopback(flags.listen)) return null;
+  const how = isProtected(flags) ? ' from a private address, or as a peer,' : '';
+  return `anyone who reaches ${flags.listen}${how} can read and write: there is no authentication`;
+}
 
 /** Chooses between the native helper and plain Node, for a node's disk and for its sockets. */
 export function chooseImplementations(

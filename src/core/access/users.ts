@@ -57,6 +57,8 @@ export interface Identity {
   /** The name that it has proved, and that user's `created`. */
   name: string;
   created: number;
+  /** Whether protected mode applies to it (outsiders.ts). */
+  isOutsider: boolean;
   /** Who it acts as. Null: it must log in. */
   user: User | null;
   rights: Rights;
@@ -66,6 +68,7 @@ export const newIdentity = (): Identity => ({
   proof: 'none',
   name: DEFAULT_USER,
   created: 0,
+  isOutsider: false,
   user: { ...LOCAL_USER, name: DEFAULT_USER },
   rights: ALL_RIGHTS,
 });
@@ -169,10 +172,16 @@ export class Users {
 
   /** Sets the user and the rights from the proof. */
   resolve(identity: Identity): void {
-    const user = this.#userOf(identity);
-    if (user === null && identity.proof === 'password') identity.proof = 'ended';
+    const proved = this.#userOf(identity);
+    if (proved === null && identity.proof === 'password') identity.proof = 'ended';
+    const user = identity.isOutsider && this.keepsOut(identity, proved) ? null : proved;
     identity.user = user;
     identity.rights = user?.rights ?? NO_RIGHTS;
+  }
+
+  /** Whether protected mode forbids the connection to act as `user`, by default the one that it has claimed. */
+  keepsOut(identity: Identity, user = this.#userOf(identity)): boolean {
+    return identity.isOutsider && user !== null && (user.isOpen || user === ETCD_GUEST);
   }
 
   #userOf(identity: Identity): User | null {

@@ -35,6 +35,7 @@ const WORDS: Partial<Record<ErrorCode, string>> = {
   DISK_FULL: 'MISCONF',
   MEMORY_FULL: 'OOM',
   FORBIDDEN: 'NOPERM',
+  PROTECTED_MODE: 'DENIED',
 };
 
 function describe(code: ErrorCode): string {

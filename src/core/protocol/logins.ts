@@ -18,6 +18,7 @@ import {
   ONLY_CERTIFICATES,
   removesLastAdmin,
 } from '../access/last-admin.ts';
+import { isPublicAddress } from '../access/outsiders.ts';
 import { DEFAULT_USER, isUserName } from '../access/record.ts';
 import { RefusalLog } from '../access/refusal-log.ts';
 import { applyRule, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
@@ -81,6 +82,7 @@ const CONFIG_SET = { name: 'config|set', flags: COMMAND.LOCAL | COMMAND.ADMIN, g
 
 const UNKNOWN: Refusal = { code: 'UNAVAILABLE', text: null };
 const NO_LOGIN: Refusal = { code: 'AUTH_REQUIRED', text: null };
+export const KEPT_OUT: Refusal = { code: 'PROTECTED_MODE', text: null };
 const NO_LOGIN_AT_SENTINEL: Refusal = {
   code: 'AUTH_REQUIRED',
   text:
@@ -121,6 +123,8 @@ export class AccessControl {
   };
   /** The first users are still to be proposed, and must come before any other change. */
   isSeeding = false;
+  /** Whether clients at public addresses are outsiders (access/outsiders.ts). */
+  isProtected = true;
   /** The setting `sentinel-without-login` is on. The node keeps this current. */
   isSentinelOpen = false;
   /** The node's check of a MEMBER, GROUPS or CERTIFICATE command. It returns the words for the log. */
@@ -134,6 +138,11 @@ export class AccessControl {
 
   constructor(vocabulary: Vocabulary) {
     this.#vocabulary = vocabulary;
+  }
+
+  /** Whether protected mode applies to a client at `address` that shows no certificate. */
+  isOutside(address: string): boolean {
+    return this.isProtected && isPublicAddress(address);
   }
 
   /** False: `check` and the like would allow everything. */
@@ -167,7 +176,7 @@ export class AccessControl {
     if (!this.users.isKnown) return UNKNOWN;
     if (user === null) {
       this.report(login, 'login-missing', what);
-      return NO_LOGIN;
+      return this.users.keepsOut(login) ? KEPT_OUT : NO_LOGIN;
     }
     this.forbid(login, denied!);
     return { code: 'FORBIDDEN', text: denialText(denied!.denial, user.name, denied!.command) };

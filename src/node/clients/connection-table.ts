@@ -224,7 +224,7 @@ export class Connections {
     this.#activity.counts.connections++;
     const connection = newConnection(new ClientRequester(this, id), now, address);
     connection.localAddress = localAddress;
-    this.logins.users.resolve(connection.protocol.login);
+    this.logins.begin(connection);
     this.#rows.set(id, connection);
   }
 

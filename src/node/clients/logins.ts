@@ -51,6 +51,12 @@ export class Logins {
     };
   }
 
+  /** Gives a new connection its first user. */
+  begin({ address, protocol: { login } }: Connection): void {
+    login.isOutsider = this.accessControl.isOutside(address);
+    this.users.resolve(login);
+  }
+
   secure(id: ConnectionId): void {
     const login = this.#connections.find(id)?.protocol.login;
     if (login !== undefined) login.isEncrypted = true;
@@ -61,6 +67,7 @@ export class Logins {
     const login = this.#connections.find(id)?.protocol.login;
     if (login === undefined) return;
     login.proof = 'certificate';
+    login.isOutsider = false;
     login.name = name;
     this.users.resolve(login);
   }

@@ -1,6 +1,6 @@
 /** The errors that only the services give, and the node's refusals as etcd's errors. */
 
-import type { ErrorCode } from '../../base/errors.ts';
+import { type ErrorCode, errorRow } from '../../base/errors.ts';
 import { ETCD_ERROR, type EtcdError, GRPC, ours } from '../../core/etcd/errors.ts';
 
 export const NOT_READY = ours(
@@ -9,6 +9,7 @@ export const NOT_READY = ours(
 );
 export const NO_MEMBER = ours(GRPC.UNAVAILABLE, 'this node is not a member; use another node');
 export const USER_CHANGED = ours(GRPC.UNAVAILABLE, 'the user has changed; call again');
+export const KEPT_OUT = ours(GRPC.PERMISSION_DENIED, errorRow('PROTECTED_MODE').meaning);
 export const OWN_ALARMS = ours(GRPC.UNIMPLEMENTED, 'only a lack of space raises an alarm');
 
 /** The texts of Go's package `concurrency`, which etcd passes on. */

@@ -22,6 +22,7 @@ import { etcdOf } from '../../core/features/etcd/share.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
+import { KEPT_OUT } from './errors.ts';
 import { answer } from './replies.ts';
 import { maySaveSnapshots } from './rights.ts';
 import { type Caller, type EtcdNode, storeOf } from './state.ts';
@@ -65,18 +66,24 @@ export class Logins {
   /** Returns the call's user or an error, or null while the key that signed its token is being fetched. */
   userOf(node: EtcdNode, call: Call): User | EtcdError | null {
     const { users, accessControl } = node.connections.logins;
+    const { login } = call;
     if (call.token === '' || !usesTokens(users)) {
-      const user = users.forEtcd(call.login.user);
-      if (user === null) accessControl.report(call.login, 'login-missing', call.method.name);
-      return user ?? ETCD_ERROR.USER_EMPTY;
+      const user = users.forEtcd(login.user);
+      const isKeptOut = login.isOutsider && users.keepsOut(login, user ?? users.anonymous);
+      if (user !== null && !isKeptOut) return user;
+      accessControl.report(login, 'login-missing', call.method.name);
+      return isKeptOut ? KEPT_OUT : ETCD_ERROR.USER_EMPTY;
     }
     const token = this.#tokens.get(call.token) ?? this.#open(node, call);
     if (token === 'wait') return null;
     const user =
       token === null || node.wall >= token.endsAt ? null : users.forEtcd(users.ofLogin(token));
-    if (user !== null && (user.isOpen || user.passwords.includes(token!.hash))) return user;
-    accessControl.report(call.login, 'login-missing', call.method.name);
-    return ETCD_ERROR.INVALID_AUTH_TOKEN;
+    // Anyone can write the token of a user without a password.
+    const isKeptOut = login.isOutsider && users.keepsOut(login, user);
+    if (user !== null && !isKeptOut && (user.isOpen || user.passwords.includes(token!.hash)))
+      return user;
+    accessControl.report(login, 'login-missing', call.method.name);
+    return isKeptOut ? KEPT_OUT : ETCD_ERROR.INVALID_AUTH_TOKEN;
   }
 
   /** The password with which the caller got its token, or null if this node does not know it (rule 5). */

@@ -137,6 +137,7 @@ const ONLY_PEERS = refusal(403, 'FORBIDDEN', 'only the nodes of this cluster may
 
 /** A browser gets no challenge: it would show a dialog, and keep the password beyond a logout. */
 export function denial({ code, detail }: Failure, { headers }: IncomingMessage): Answer {
+  if (code === 'PROTECTED_MODE') return refusal(403, code, detail);
   if (code !== 'AUTH_REQUIRED' && code !== 'AUTH_FAILED') return refusal(503, code, detail);
   const answer = refusal(401, code, detail);
   if (headers['user-agent']?.startsWith('Mozilla/')) return answer;

@@ -1,7 +1,7 @@
 /** Who sends a request: by the dashboard's token, HTTP Basic or a client certificate, in this order. */
 
 import type { IncomingMessage } from 'node:http';
-import { type Failure, failure } from '../../base/errors.ts';
+import { errorRow, type Failure, failure } from '../../base/errors.ts';
 import { isUserName } from '../../core/access/record.ts';
 import type { User, Users } from '../../core/access/users.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
@@ -30,7 +30,7 @@ export interface Actor {
 type Proof = Omit<Caller, 'address'>;
 
 /** Anyone can log in as a user without a password, so that proves nothing. */
-export const isProven = ({ proof, user }: Caller): boolean =>
+export const isProven = ({ proof, user }: Proof): boolean =>
   proof === 'certificate' || (proof !== 'none' && !user.isOpen);
 
 export const addressOf = ({ socket }: IncomingMessage): string =>
@@ -71,7 +71,19 @@ export class Callers {
     // A socket that has closed no longer knows it.
     const address = addressOf(request);
     const proof = await this.#prove(request, isPrivate);
-    return 'code' in proof ? proof : { ...proof, address };
+    if ('code' in proof) return proof;
+    return (isProven(proof) ? null : this.whyKeptOut(request)) ?? { ...proof, address };
+  }
+
+  /**
+   * The refusal of protected mode for a caller without a password, or null. In a cluster with users it
+   * asks for a login, so that the dashboard shows its form.
+   */
+  whyKeptOut(request: IncomingMessage): Failure | null {
+    const isOutside = this.#node.connections.logins.accessControl.isOutside(addressOf(request));
+    if (!isOutside || securityOf(request).user !== null) return null;
+    const code = this.hasUsers ? 'AUTH_REQUIRED' : 'PROTECTED_MODE';
+    return failure(code, errorRow('PROTECTED_MODE').meaning);
   }
 
   async #prove(request: IncomingMessage, isPrivate: boolean): Promise<Proof | Failure> {
@@ -104,6 +116,8 @@ export class Callers {
     if (!isUserName(name)) return FAILURES.AUTH_FAILED;
     const user = await this.#access.logIn(name, password, addressOf(request));
     if (typeof user === 'string') return FAILURES[user];
+    const refusal = user.isOpen ? this.whyKeptOut(request) : null;
+    if (refusal !== null) return refusal;
     const proof = proofOf(user);
     const isValid = (): boolean => userOf(this.#users, proof) !== null;
     return { user, proof: 'password', id: `${name} ${user.created}`, isValid };

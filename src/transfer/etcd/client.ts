@@ -97,7 +97,8 @@ export class EtcdClient {
   /** Null: another member, or a later attempt, may succeed. */
   refusalOf({ code, message }: GrpcStatus): TransferFailure | null {
     if (code === GRPC.OUT_OF_RANGE) return new OutOfRange(`${this.name}: ${message}.`);
-    if (!DENIALS.some(({ text }) => message.includes(text))) return null;
+    const isDenied = DENIALS.some(({ text }) => message.includes(text));
+    if (!isDenied && code !== GRPC.PERMISSION_DENIED) return null;
     const remedy =
       'Name a user who may read all keys: in the URL with ETCDCTL_PASSWORD, or by --cert.';
     return new TransferFailure(EXIT.NOT_AUTHORISED, `${this.name} refused (${message}). ${remedy}`);

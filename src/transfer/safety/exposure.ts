@@ -81,6 +81,8 @@ export async function sightOfCluster({ nodes, access, timeoutMs }: Reached): Pro
     return isAll ? 'all' : reply!.items.length > 0 ? 'some' : 'none';
   } catch (error) {
     if (!(error instanceof AccessError)) throw error;
+    // Protected mode keeps only this machine out, and not the cluster's own network.
+    if (error.code === 'PROTECTED_MODE') return 'all';
     return error.code === 'TLS_FAILED' ? 'certificate' : 'none';
   } finally {
     stranger.close();

@@ -14,6 +14,7 @@ import {
 } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { redisVersionAt } from '../../../features/settings/public.ts';
+import { KEPT_OUT } from '../../logins.ts';
 import {
   type Answer,
   BEFORE_LOGIN,
@@ -129,7 +130,10 @@ const hello: Answer = (call, state) => {
     userWord > 0 ? logIn(call, state, args.view(userWord), args.view(userWord + 1)) : OK;
   if (loggedIn !== OK) return loggedIn;
   const isStranger = state.login.user === null;
-  if (isStranger && !call.accessControl.admitsStranger(state.login)) return HELLO_WITHOUT_LOGIN;
+  if (isStranger && !call.accessControl.admitsStranger(state.login)) {
+    const isKeptOut = call.accessControl.users.keepsOut(state.login);
+    return isKeptOut ? refuse(call, KEPT_OUT) : HELLO_WITHOUT_LOGIN;
+  }
   const named = nameWord > 0 ? setName(state, args, nameWord) : OK;
   if (named !== OK) return named;
   const mode = isClusterMode(call.server) ? 'cluster' : 'standalone';

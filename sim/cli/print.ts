@@ -19,7 +19,7 @@ export function replayCommand(seed: string, spec: RunSpec, mutant: string | null
 /** One line with the seed, the checker and the replay command. */
 export function failureLine(report: SeedReport, spec: RunSpec): string {
   const what = report.checker ?? report.verdict;
-  return `seed ${report.seed}  ${what}: ${bare(report)}  (${replayCommand(report.seed, specFor(report, spec), null)})`;
+  return `seed ${report.seed}  ${what}: ${headline(report)}  (${replayCommand(report.seed, specFor(report, spec), null)})`;
 }
 
 export function passLine(report: SeedReport): string {
@@ -33,16 +33,28 @@ export function passLine(report: SeedReport): string {
 /** Everything that is known about a failed run. */
 export function failureText(report: SeedReport, spec: RunSpec, mutant: string | null): string {
   const { seed, checker, verdict, stack, simulatedMs, events, faults } = report;
+  const since =
+    report.sinceMs < simulatedMs ? `; the difference began at ${inSeconds(report.sinceMs)}` : '';
   const counted = Object.entries(faults).map(([kind, count]) => `${kind} ${count}`);
   const lines = [
     `seed ${seed}  ${checker ?? verdict}: ${bare(report)}`,
-    `  after   ${inSeconds(simulatedMs)} simulated, ${events} events`,
+    `  after   ${inSeconds(simulatedMs)} simulated, ${events} events${since}`,
     `  faults  ${counted.length === 0 ? 'none' : counted.join(', ')}`,
+    ...shapeLines(report),
     `  replay  ${replayCommand(seed, specFor(report, spec), mutant)}`,
   ];
   const frames = stack.split('\n').filter((line) => line.startsWith('    at '));
   return [...lines, ...frames.slice(0, STACK_LINES)].join('\n');
 }
+
+function shapeLines({ shape }: SeedReport): string[] {
+  if (shape === null || shape.workloads.length === 0) return [];
+  const features = shape.features.length > 0 ? `, with ${shape.features.join(', ')}` : '';
+  return [`  nodes   ${shape.nodes}${features}`, `  clients ${shape.workloads.join(', ')}`];
+}
+
+/** The first line of the message. The others give details. */
+export const headline = (report: SeedReport): string => bare(report).split('\n')[0]!;
 
 /** The message without the checker's name, which an assertion puts in front of it. */
 export function bare({ checker, message }: SeedReport): string {

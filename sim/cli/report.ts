@@ -47,6 +47,8 @@ export interface SeedReport {
   readonly stack: string;
   readonly digest: string;
   readonly simulatedMs: number;
+  /** When the difference began that a checker has found. Otherwise the end of the run. */
+  readonly sinceMs: number;
   readonly wallMs: number;
   readonly events: number;
   readonly operations: number;
@@ -69,6 +71,9 @@ export interface RunShape {
   readonly nodes: number;
   readonly clients: number;
   readonly keys: number;
+  readonly workloads: readonly string[];
+  /** The features of nodes that shrinking can turn off, and that are on. */
+  readonly features: readonly string[];
   /** When chaos ended, or the run, if that was before. */
   readonly safetyMs: number;
 }
@@ -88,6 +93,7 @@ export function reportWithoutRun(
     stack: '',
     digest: '',
     simulatedMs: 0,
+    sinceMs: 0,
     wallMs: 0,
     events: 0,
     operations: 0,

@@ -6,6 +6,7 @@ import { runReads } from '../reads/world.ts';
 import type { Chronicle, Happening } from '../run/chronicle.ts';
 import type { RaftTraceSink } from '../run/cluster.ts';
 import { NO_OVERRIDES, runSeed } from '../run/run.ts';
+import { featuresOf } from '../run/seed-config.ts';
 import type { SwimChronicle } from '../swim/chronicle.ts';
 import { SWIM_FAULTS, type SwimFault } from '../swim/plan.ts';
 import { runSwimWorld } from '../swim/world.ts';
@@ -34,6 +35,8 @@ export const NO_OBSERVERS: Observers = {
 /** Only the worlds `cluster` and `dense` have these parts of a report. */
 const NOT_A_CLUSTER = { stall: null, gaveUp: null, strikes: [] };
 
+const NO_CLIENTS = { clients: 0, keys: 0, workloads: [], features: [] };
+
 const RUNS = { cluster: run, dense: run, swim: runSwim, moves: runMovesOf, reads: runReadsOf };
 
 export function runOne(seed: string, spec: RunSpec, observers: Observers): SeedReport {
@@ -59,8 +62,15 @@ function run(seed: string, spec: RunSpec, observers: Observers): SeedReport {
   const fields = { verdict, checker, message, stack, digest };
   const { strikes, config } = result;
   const { clients, keys } = config.workload;
-  const shape = { nodes: config.nodes, clients, keys, safetyMs };
-  const done = { simulatedMs, events, operations, wallMs: 0 };
+  const shape = {
+    nodes: config.nodes,
+    clients,
+    keys,
+    safetyMs,
+    workloads: config.workloads,
+    features: featuresOf(config),
+  };
+  const done = { simulatedMs, sinceMs: result.sinceMs, events, operations, wallMs: 0 };
   const { stall, gaveUp } = result;
   const met = { faults: result.faults, probes: result.probes, stall, gaveUp, strikes };
   return { seed, laterWorld: null, ...fields, ...done, ...met, shape, story: [] };
@@ -76,9 +86,9 @@ function runSwim(seed: string, spec: RunSpec, observers: Observers): SeedReport 
     const result = runSwimWorld(seed, { ...left, recorder, chronicle });
     const { verdict, checker, message, stack, digest, simulatedMs, events } = result;
     const fields = { verdict, checker, message, stack, digest };
-    const done = { simulatedMs, events, operations: 0, wallMs: 0 };
+    const done = { simulatedMs, sinceMs: simulatedMs, events, operations: 0, wallMs: 0 };
     const met = { faults: result.faults, probes: result.probes, ...NOT_A_CLUSTER };
-    const shape = { nodes: result.plan.members, clients: 0, keys: 0, safetyMs: result.chaosMs };
+    const shape = { nodes: result.plan.members, ...NO_CLIENTS, safetyMs: result.chaosMs };
     return { seed, laterWorld: null, ...fields, ...done, ...met, shape, story: [] };
   } catch (error) {
     const { message, stack } = error as Error;
@@ -90,15 +100,24 @@ function runMovesOf(seed: string, spec: RunSpec, observers: Observers): SeedRepo
   const faults = faultsLeft(MOVE_FAULTS, spec);
   const [chaosMs, { recorder, moveStory: story }] = [spec.schedule.safetyMs ?? CHAOS_MS, observers];
   const result = runMoves(seed, { faults, chaosMs, recorder, story });
-  const shape = { nodes: 0, clients: 0, keys: 0, safetyMs: chaosMs };
-  return { seed, laterWorld: null, ...result, ...NOT_A_CLUSTER, wallMs: 0, shape, story: [] };
+  const shape = { nodes: 0, ...NO_CLIENTS, safetyMs: chaosMs };
+  return {
+    seed,
+    laterWorld: null,
+    ...result,
+    ...NOT_A_CLUSTER,
+    sinceMs: result.simulatedMs,
+    wallMs: 0,
+    shape,
+    story: [],
+  };
 }
 
 function runReadsOf(seed: string, spec: RunSpec, { recorder, chronicle }: Observers): SeedReport {
   const [faults, chaosMs] = [faultsLeft(READ_FAULTS, spec), spec.schedule.safetyMs];
   const { nodes, ...result } = runReads(seed, { faults, chaosMs, recorder, chronicle });
-  const shape = { nodes, clients: 0, keys: 0, safetyMs: chaosMs ?? result.simulatedMs };
-  const rest = { ...NOT_A_CLUSTER, wallMs: 0, shape, story: [] };
+  const shape = { nodes, ...NO_CLIENTS, safetyMs: chaosMs ?? result.simulatedMs };
+  const rest = { ...NOT_A_CLUSTER, sinceMs: result.simulatedMs, wallMs: 0, shape, story: [] };
   return { seed, laterWorld: null, ...result, ...rest };
 }
 

@@ -1,7 +1,7 @@
 /** Runs one seed or schedule and records its story. */
 import { Chronicle, type Happening } from '../run/chronicle.ts';
 import { SwimChronicle } from '../swim/chronicle.ts';
-import { bare } from './print.ts';
+import { headline } from './print.ts';
 import { type RunSpec, type SeedReport, specFor } from './report.ts';
 import { NO_OBSERVERS, runOne } from './run-one.ts';
 import { columns, mermaid, sentences } from './story.ts';
@@ -21,10 +21,13 @@ export function runWithStory(seed: string, spec: RunSpec): SeedReport {
   if (report.laterWorld !== null) {
     return { ...report, story: runWithStory(seed, specFor(report, spec)).story };
   }
-  const happenings = [...chronicle.happenings, ...swimChronicle.happenings, ...moveStory];
+  // What came after the difference began cannot have caused it.
+  const happenings = [...chronicle.happenings, ...swimChronicle.happenings, ...moveStory].filter(
+    ({ timeMs }) => report.shape === null || timeMs <= report.sinceMs,
+  );
   if (report.verdict === 'violation') {
-    const what = `${report.checker}: ${bare(report)}`;
-    happenings.push({ timeMs: report.simulatedMs, node: 0, what, target: 0 });
+    const what = `${report.checker}: ${headline(report)}`;
+    happenings.push({ timeMs: report.sinceMs, node: 0, what, target: 0 });
   }
   return { ...report, story: storyOf(happenings, report.shape?.nodes ?? 0) };
 }

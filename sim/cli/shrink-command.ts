@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Schedule } from '../run/schedule.ts';
+import { configOfSeed } from '../run/seed-config.ts';
 import { type Answer, EXIT, exitOf, type Print, seedJson } from './answer.ts';
 import type { Request, Task } from './arguments.ts';
 import { SeedThread } from './pool.ts';
@@ -52,8 +53,15 @@ async function shrunkRun(
 ): Promise<ShrunkRun> {
   if (spec.world !== 'cluster' && spec.world !== 'dense')
     return shrinkSwim(failed, spec, tryOne, print);
-  const trySchedule = (schedule: Schedule) => tryOne({ ...spec, schedule });
-  const { schedule, report, runs } = await new Shrinker(failed, trySchedule, print).shrink();
+  const trials = {
+    run: (schedule: Schedule) => tryOne({ ...spec, schedule }),
+    configurationOf: (schedule: Schedule) =>
+      JSON.stringify([
+        configOfSeed(failed.seed, spec.world === 'dense', { ...spec, schedule }),
+        schedule.strikes,
+      ]),
+  };
+  const { schedule, report, runs } = await new Shrinker(failed, trials, print).shrink();
   return { spec: { ...spec, schedule }, report, runs };
 }
 

@@ -16,7 +16,14 @@ function shrunk(failing: (spec: RunSpec) => string | null) {
   const tryOne = async (spec: RunSpec): Promise<SeedReport> => {
     const checker = failing(spec);
     const safetyMs = spec.schedule.safetyMs ?? 1_000;
-    const shape = { nodes: spec.nodes ?? 20, clients: 0, keys: 0, safetyMs };
+    const shape = {
+      nodes: spec.nodes ?? 20,
+      clients: 0,
+      keys: 0,
+      workloads: [],
+      features: [],
+      safetyMs,
+    };
     const verdict = checker === null ? 'pass' : 'violation';
     return { ...reportWithoutRun('1', 'violation', 'x'), verdict, checker, shape };
   };

@@ -34,8 +34,12 @@ export async function shrinkSwim(
   onProgress: (line: string) => void,
 ): Promise<ShrunkRun> {
   let small: ShrunkRun = { spec, report: failed, runs: 0 };
+  const tried = new Set([JSON.stringify(spec)]);
   const keeps = async (change: Partial<RunSpec>, what: string): Promise<boolean> => {
     const smaller = { ...small.spec, ...change };
+    const name = JSON.stringify(smaller);
+    if (tried.has(name)) return false;
+    tried.add(name);
     const report = await tryOne(smaller);
     const isSame = report.verdict === 'violation' && report.checker === failed.checker;
     const runs = small.runs + 1;

@@ -112,7 +112,7 @@ export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
     id: 'S15',
     tier: 1,
     violates: ['DUR'],
-    also: ['state-hash'],
+    also: ['state-hash', 'state-machine-safety'],
     note: "a snapshot's index is stored before its state",
     edits: [
       {

@@ -133,7 +133,9 @@ export class Cluster {
 
   constructor(seed: string, config: RunConfig, onFailure: (failure: Failure) => void) {
     this.config = config;
-    this.#online = new OnlineCheck(config.node.expiredPerEntryMax);
+    this.#online = new OnlineCheck(config.node.expiredPerEntryMax, () =>
+      this.world.scheduler.nowUs(),
+    );
     const nodes = nodeIds(config.nodes);
     this.sites = new Sites(this, nodes);
     this.world = new World({
@@ -262,6 +264,7 @@ export class Cluster {
         followLog(raft, out);
         stepChecker.stepped(raft, event, out);
         this.#directReads.stepped(id, out);
+        if (event.kind === 'propose') this.#online.stepped(this.#nodes.get(id)!.state, raft, event);
       },
       applied: (group, entry, lane, first) => {
         noteResults(lane, first);

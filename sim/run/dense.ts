@@ -35,7 +35,9 @@ const OTHER_WORKLOADS: readonly WorkloadName[] = [
 ];
 
 const SAFETY_MS = 4_000;
-const SAFETY_EVENTS = 6_000;
+/** Most events of three nodes are cheap messages. */
+const SAFETY_EVENTS = { one: 5_000, three: 9_000 };
+const FRAGMENT_PERMILLE = 250;
 const COLD_PERMILLE = 700;
 const NO_REDELIVERY_PERMILLE = 250;
 /** The workloads would do little else than fill the quotas of wide seeds. */
@@ -45,8 +47,12 @@ export function drawDenseConfig(seed: string, streams: Streams, given: RunOverri
   const stream = streams.stream('dense');
   const trouble = rowFor(seed, TROUBLES);
   const { schedule } = given;
-  const [nodes, groups] = [stream.pick(trouble.nodes), stream.pick(trouble.groups ?? [1, 1, 1, 3])];
-  const calm = FAULT_CLASSES.filter((it) => it !== 'fragment' && it !== 'disk-overtaking');
+  const [nodes, groups] = [
+    stream.pick(trouble.nodes),
+    stream.pick(trouble.groups ?? [1, 1, 1, 1, 2]),
+  ];
+  const kept = ['disk-overtaking', ...(stream.permille(FRAGMENT_PERMILLE) ? ['fragment'] : [])];
+  const calm = FAULT_CLASSES.filter((it) => !kept.includes(it));
   const wide = drawRunConfig(streams, {
     nodes: given.nodes ?? nodes,
     groups: given.groups ?? groups,
@@ -59,14 +65,15 @@ export function drawDenseConfig(seed: string, streams: Streams, given: RunOverri
   const gather = { min: 0, spread: stream.pick([1, 200, 1_000]), max: 2_000 };
   const syncLatency = { min: 50, spread: stream.pick([100, 1_000]), max: 5_000 };
   const clients = { ...net.clients, fragmentBytesMax: 600, segmentBytesMax: 65_536 };
-  const isTroubled = !schedule.off.includes('trouble');
+  const events = wide.nodes === 1 ? SAFETY_EVENTS.one : SAFETY_EVENTS.three;
+  const isTroubled = !schedule.off.includes('disk-trouble');
   return {
     ...wide,
     isDense: true,
     founders: null,
     zones: 0,
     safetyMs: schedule.safetyMs ?? SAFETY_MS,
-    safetyEventsMax: schedule.safetyMs === null ? SAFETY_EVENTS * (trouble.length ?? 1) : null,
+    safetyEventsMax: schedule.safetyMs === null ? events * (trouble.length ?? 1) : null,
     workloads,
     world: {
       ...wide.world,

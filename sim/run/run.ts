@@ -27,7 +27,7 @@ import { runFinalScenarios } from '../scenarios/final/all.ts';
 import { Scenario } from '../scenarios/scenario.ts';
 import type { SimulatedClient } from '../workloads/native/client.ts';
 import { IsolatedReader } from '../workloads/native/isolated-reader.ts';
-import type { Failure } from '../world/faults.ts';
+import { type Failure, LateViolation } from '../world/faults.ts';
 import { withPurityGuards } from '../world/purity.ts';
 import type { Stream } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
@@ -51,6 +51,8 @@ export interface RunResult {
   readonly stack: string;
   readonly digest: string;
   readonly simulatedMs: number;
+  /** When the difference began that a checker has found. Otherwise the end of the run. */
+  readonly sinceMs: number;
   /** When faults ended, or when the run ended if that was earlier. */
   readonly safetyMs: number;
   readonly events: number;
@@ -100,7 +102,7 @@ const PROBES_MIN = 10;
 /** A run with fewer requests proves nothing. */
 const COMPLETED_MIN = 2 * PROBES_MIN;
 
-type Verdict = Pick<Failure, 'checker' | 'message' | 'stack'>;
+type Verdict = Pick<Failure, 'checker' | 'message' | 'stack' | 'timeUs'>;
 
 class Run {
   readonly #seed: string;
@@ -206,7 +208,8 @@ class Run {
         } catch (error) {
           const { message, stack } = error as Error;
           const checker = error instanceof InvariantViolation ? error.checker : 'internal';
-          this.#verdict ??= { checker, message, stack: stack ?? '' };
+          const timeUs = error instanceof LateViolation ? error.sinceUs : scheduler.nowUs();
+          this.#verdict ??= { checker, message, stack: stack ?? '', timeUs };
         }
       },
     );
@@ -316,12 +319,18 @@ class Run {
     const checked = checkLinearizable(this.#scenario.history.toCheck(), storeModel, LIMITS);
     if (checked.verdict === 'linearizable') return;
     const message = `key ${checked.key}: ${checked.detail}`;
+    const timeUs =
+      this.#scenario.history.answeredUs.get(checked.stuckAt ?? 0) ?? this.#scenario.nowUs();
     if (checked.verdict === 'unknown') this.#gaveUp = message;
-    else this.#verdict = { checker: 'linearizable', message, stack: '' };
+    else this.#verdict = { checker: 'linearizable', message, stack: '', timeUs };
+  }
+
+  get #failure(): Verdict | null {
+    return this.#scenario.failures[0] ?? this.#verdict;
   }
 
   #outcome(): Pick<RunResult, 'verdict' | 'checker' | 'message' | 'stack'> {
-    const failure = this.#scenario.failures[0] ?? this.#verdict;
+    const failure = this.#failure;
     if (failure !== null) {
       const { checker, message, stack } = failure;
       return { verdict: 'violation', checker, message, stack };
@@ -347,6 +356,7 @@ class Run {
       ...this.#outcome(),
       digest: world.scheduler.digestHex(),
       simulatedMs: world.elapsedMs(),
+      sinceMs: Math.floor((this.#failure?.timeUs ?? world.scheduler.nowUs()) / 1_000),
       safetyMs: this.#safetyMs ?? world.elapsedMs() + 1,
       events: world.scheduler.events(),
       operations: this.#workloads.served + history.completed + history.staleReads,

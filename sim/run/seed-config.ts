@@ -22,6 +22,12 @@ export const NODE_FEATURES: Readonly<Record<string, Partial<NodeKnobs>>> = {
   'frequent-snapshots': defaultsOf('snapshotLogBytes', 'snapshotLogEntries', 'snapshotLogWork'),
 };
 
+export function featuresOf({ node }: RunConfig): string[] {
+  const isOn = (off: Partial<NodeKnobs>): boolean =>
+    Object.entries(off).some(([knob, value]) => node[knob as keyof NodeKnobs] !== value);
+  return Object.keys(NODE_FEATURES).filter((name) => isOn(NODE_FEATURES[name]!));
+}
+
 export function configOfSeed(seed: string, isDense: boolean, overrides: RunOverrides): RunConfig {
   const streams = new Streams(seed);
   const drawn = isDense ? drawDenseConfig(seed, streams, overrides) : drawWide(streams, overrides);

@@ -36,5 +36,5 @@ export const TROUBLES: readonly Trouble[] = [
   { nodes: THREE, faults: { transferMs: 300, crashMs: 700 } },
   // Clients lose their connections.
   { nodes: ANY, faults: { connectionResetMs: 60 } },
-  { nodes: ONE, groups: [3] },
+  { nodes: ONE, groups: [2, 3] },
 ];

@@ -48,7 +48,7 @@ export class Scenario {
   readonly world: World;
   readonly knobs: NodeKnobs;
   readonly groups: readonly GroupId[];
-  readonly history = new History();
+  readonly history = new History(() => this.nowUs());
   /** The nodes that random clients may connect to. */
   readonly reachable: NodeId[];
   /** The random clients of the configured workload. */

@@ -4,7 +4,7 @@
  * A run proves nothing about a fault that it never injected. So its report counts faults by class,
  * and a run that injected none does not pass.
  */
-import type { CheckerName } from '../../src/base/assert.ts';
+import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 
 export interface FaultRecord {
   readonly timeUs: number;
@@ -42,8 +42,19 @@ export class FaultLedger {
   }
 }
 
+/** A violation that a checker finds only some time after it began. */
+export class LateViolation extends InvariantViolation {
+  readonly sinceUs: number;
+
+  constructor(checker: CheckerName, message: string, sinceUs: number) {
+    super(checker, message);
+    this.sinceUs = sinceUs;
+  }
+}
+
 /** A node stopped on a failed assertion or another error. */
 export interface Failure {
+  /** When the difference began, as far as its checker knows. */
   readonly timeUs: number;
   readonly node: number;
   readonly checker: CheckerName | 'internal';

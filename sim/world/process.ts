@@ -24,7 +24,7 @@ import type { ProcessKnobs } from './config.ts';
 import type { CrashKind, SimulatedDisk } from './disk.ts';
 import type { DiskCopy } from './disk-names.ts';
 import { simulatedEtcdFiles } from './etcd-files.ts';
-import type { Failure, FaultLedger } from './faults.ts';
+import { type Failure, type FaultLedger, LateViolation } from './faults.ts';
 import { SimulatedKeyLookup } from './key-lookup.ts';
 import type { SimulatedNet } from './net.ts';
 import { answerTo, TOKENS } from './passwords.ts';
@@ -231,7 +231,7 @@ export class SimulatedProcess {
     this.stop('failed');
     this.options.disk.crash('power');
     fail({
-      timeUs: scheduler.nowUs(),
+      timeUs: error instanceof LateViolation ? error.sinceUs : scheduler.nowUs(),
       node,
       checker: isOurs ? error.checker : 'internal',
       message: isError ? error.message : String(error),

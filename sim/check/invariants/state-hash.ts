@@ -104,6 +104,7 @@ function checkChain(group: GroupRecord, store: Group['store']): void {
   const chain = `${chainHigh}:${chainLow}`;
   const known = group.chains.get(appliedIndex);
   if (known === undefined) group.chains.set(appliedIndex, chain);
-  else if (known !== chain) violate('state-hash', `replicas differ at ${appliedIndex}`);
+  // The reference goes first, because it can say what differs.
   group.reference.check(store);
+  if ((known ?? chain) !== chain) violate('state-hash', `replicas differ at ${appliedIndex}`);
 }

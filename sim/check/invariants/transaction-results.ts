@@ -10,10 +10,12 @@
  * reply without a match stays open until the run ends.
  */
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
+import { LateViolation } from '../../world/faults.ts';
 import { violate } from '../online/violate.ts';
 import type { Answer } from '../reference/answer.ts';
 import { REPLIES_AT, withoutCounts } from '../reference/command-list.ts';
 import type { TextCommand } from '../reference/commands.ts';
+import { showCall, showResults, showText } from '../reference/show.ts';
 import type { ReferenceStore } from '../reference/store.ts';
 import { POSSIBLE_COUNTS } from '../reference/subscribers.ts';
 
@@ -28,6 +30,8 @@ interface Request extends Sent {
   /** What the reference has answered, or for a read could have. */
   readonly answers: Answer[];
   reply: Answer | 'refused' | null;
+  readonly payload: string;
+  repliedUs: number;
 }
 
 const isSame = (left: Answer, right: Answer): boolean =>
@@ -48,17 +52,28 @@ export class TransactionResults {
   readonly #writes = new Map<string, Request>();
   readonly #reads = new Map<string, Request>();
   #store: ReferenceStore | null = null;
+  readonly #nowUs: () => number;
+
+  constructor(nowUs: () => number) {
+    this.#nowUs = nowUs;
+  }
 
   sent(payload: string, sent: Sent): void {
     const { isWrite } = sent;
     const answers = isWrite || this.#store === null ? [] : readIn(this.#store, payload, sent);
-    (isWrite ? this.#writes : this.#reads).set(payload, { ...sent, answers, reply: null });
+    (isWrite ? this.#writes : this.#reads).set(payload, {
+      ...sent,
+      answers,
+      reply: null,
+      payload,
+      repliedUs: 0,
+    });
   }
 
   /** 'refused': the node said that it was not applied. */
   replied(payload: string, reply: Answer | 'refused'): void {
     const write = this.#writes.get(payload);
-    (write ?? this.#reads.get(payload)!).reply = reply;
+    Object.assign(write ?? this.#reads.get(payload)!, { reply, repliedUs: this.#nowUs() });
     if (write !== undefined) checkWrite(write);
     else this.#closeIfMatched(payload);
   }
@@ -92,12 +107,17 @@ export class TransactionResults {
 
   /** Call it once the reference has every committed entry. */
   checkAllMatched(): void {
-    for (const { name, reply } of this.#reads.values()) {
-      if (reply !== null) violate('linearizable', `read ${name} shows a state that never existed`);
+    for (const read of this.#reads.values()) {
+      const { reply, answers } = read;
+      if (reply === null || reply === 'refused') continue;
+      const first =
+        answers[0] && `\n  It has ${showResults(reply, answers[0])} when the read was sent.`;
+      fail(read, `shows a state that never existed${first ?? ''}`);
     }
-    for (const { name, reply, answers } of this.#writes.values()) {
+    for (const write of this.#writes.values()) {
+      const { reply, answers } = write;
       if (reply === null || reply === 'refused' || answers.length > 0) continue;
-      violate('linearizable', `transaction ${name} was answered, but is not in the log`);
+      fail(write, 'was answered, but is not in the log');
     }
   }
 
@@ -110,7 +130,15 @@ export class TransactionResults {
   }
 }
 
-function checkWrite({ name, answers, reply }: Request): void {
+function fail({ name, isWrite, payload, repliedUs }: Request, what: string): never {
+  const commands = showCall(payload) ?? `the transaction ${showText(payload)}`;
+  const message = `${isWrite ? 'transaction' : 'read'} ${name} ${what}\n  The client sent: ${commands}`;
+  if (repliedUs === 0) violate('linearizable', message);
+  throw new LateViolation('linearizable', message, repliedUs);
+}
+
+function checkWrite(write: Request): void {
+  const { name, answers, reply } = write;
   const [answer] = answers;
   if (answer === undefined) return;
   if (answers.length > 1) violate('linearizable', `transaction ${name} ran twice`);
@@ -120,9 +148,9 @@ function checkWrite({ name, answers, reply }: Request): void {
   if (reply === 'refused') {
     // A result that does not fit its turn is refused, if the transaction changed nothing.
     if (answer.status !== STATUS.VALUE) return;
-    violate('linearizable', `transaction ${name} was refused, but is applied`);
+    fail(write, 'was refused, but is applied');
   } else if (reply !== null && !isSame(answer, reply) && !isDropped(answer, reply)) {
-    violate('linearizable', `transaction ${name} has another result than in the reference`);
+    fail(write, `has ${showResults(reply, answer)}`);
   }
 }
 

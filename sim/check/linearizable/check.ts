@@ -22,6 +22,8 @@ export interface Verdict {
   readonly detail: string;
   /** Configurations visited, over all keys. */
   readonly steps: number;
+  /** On failure, when the operation that cannot be placed has returned. */
+  readonly stuckAt?: number;
 }
 
 export const DEFAULT_LIMITS: Limits = {
@@ -86,7 +88,11 @@ export function checkKey<Call>(
   const supply = new Supply(plan);
   const orphan = supply.orphan();
   if (orphan >= 0) {
-    return { verdict: 'not-linearizable', detail: explainOrphan(plan, orphan, model), steps: 0 };
+    const [detail, stuckAt] = [
+      explainOrphan(plan, orphan, model),
+      plan.table.operations[orphan]!.returnAt,
+    ];
+    return { verdict: 'not-linearizable', detail, steps: 0, stuckAt };
   }
   const search = new Search(plan, supply);
   const { frontCount } = plan.table;
@@ -100,5 +106,10 @@ export function checkKey<Call>(
   const path = new Search(plan, supply);
   path.run(farthest, { ...limits, expired: () => false });
   const detail = explain({ plan, farthest, moves: path.moves, model });
-  return { verdict: 'not-linearizable', detail, steps };
+  return {
+    verdict: 'not-linearizable',
+    detail,
+    steps,
+    stuckAt: plan.table.operations[farthest]!.returnAt,
+  };
 }

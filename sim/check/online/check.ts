@@ -3,9 +3,12 @@
  */
 import type { GroupId } from '../../../src/base/units.ts';
 import { newPeerFrameView, peerFrameFromStore } from '../../../src/core/protocol/peer-frame.ts';
+import type { RaftEvent } from '../../../src/core/raft/event.ts';
+import { lastIndex } from '../../../src/core/raft/log.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { Member, RecoveredGroup } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
+import type { NodeState } from '../../../src/node/state.ts';
 import { checkTransferStep, type TransferAt, transferAt } from '../charts/transfer.ts';
 import { checkRole } from '../invariants/chart-conformance.ts';
 import {
@@ -32,6 +35,7 @@ import { checkRequest } from '../invariants/valid-raft-requests.ts';
 import type { Journal } from '../reference/journal.ts';
 import type { ReferenceStore } from '../reference/store.ts';
 import { messagesIn } from './frames.ts';
+import { choiceOf, proposesVictims } from './proposals.ts';
 import {
   type GroupRecord,
   logInMemory,
@@ -64,8 +68,10 @@ export class OnlineCheck {
   readonly #transfers = new WeakMap<RaftState, TransferAt>();
   readonly #replicas = new WeakMap<RaftState, Replica>();
   readonly #expiredPerEntryMax: number;
+  readonly #nowUs: () => number;
 
-  constructor(expiredPerEntryMax: number) {
+  constructor(expiredPerEntryMax: number, nowUs: () => number) {
+    this.#nowUs = nowUs;
     this.#expiredPerEntryMax = expiredPerEntryMax;
   }
 
@@ -164,6 +170,14 @@ export class OnlineCheck {
     checkDrop(this.#replica(id, raft), kept);
   }
 
+  /** Call it after each step of a Raft machine of the node. */
+  stepped(node: NodeState, raft: RaftState, event: RaftEvent): void {
+    const group = proposesVictims(event) ? node.groups.find((it) => it.raft === raft)! : null;
+    const choice = group && choiceOf(node, group);
+    if (choice)
+      this.#records(group.id).group.reference.evictions.proposed(lastIndex(raft.log), choice);
+  }
+
   transactionResults(group: GroupId): TransactionResults {
     return this.#records(group).group.reference.transactions;
   }
@@ -211,7 +225,7 @@ export class OnlineCheck {
   #records(id: GroupId): GroupRecords {
     let records = this.#recordsByGroup.get(id);
     if (records === undefined) {
-      records = { group: newGroupRecord(this.#expiredPerEntryMax), stores: new Map() };
+      records = { group: newGroupRecord(this.#expiredPerEntryMax, this.#nowUs), stores: new Map() };
       this.#recordsByGroup.set(id, records);
     }
     return records;

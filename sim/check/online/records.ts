@@ -173,7 +173,7 @@ export function newStoreRecord(name: string): StoreRecord {
   };
 }
 
-export function newGroupRecord(expiredPerEntryMax: number): GroupRecord {
+export function newGroupRecord(expiredPerEntryMax: number, nowUs?: () => number): GroupRecord {
   return {
     leaders: new Map(),
     preVotes: new Map(),
@@ -186,7 +186,7 @@ export function newGroupRecord(expiredPerEntryMax: number): GroupRecord {
     addedAt: new Map(),
     chains: new Map(),
     contents: new Map(),
-    reference: new ReferenceChecker(expiredPerEntryMax),
+    reference: new ReferenceChecker(expiredPerEntryMax, nowUs),
     matches: new WeakMap(),
     progressSeen: new WeakSet(),
     matchesSeen: new WeakMap(),

@@ -8,20 +8,15 @@
  *
  * witness.ts compares collections. This finds bugs that all replicas share, which comparing replicas with each other cannot.
  */
+
+import { InvariantViolation } from '../../../src/base/assert.ts';
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { FLAGS_AT } from '../../../src/core/command.ts';
 import type { Session } from '../../../src/core/engine/sessions/sessions.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
-import { TableIterator } from '../../../src/core/engine/table/iterator.ts';
-import {
-  isLease,
-  NO_DEADLINE,
-  newRecordView,
-  type RecordView,
-  readRecord,
-} from '../../../src/core/engine/table/record.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -30,15 +25,19 @@ import {
 } from '../../../src/core/entry.ts';
 import { namedChecksum } from '../../../src/core/named-settings.ts';
 import { decodeFormation } from '../../../src/core/settings.ts';
-import { PAGES, STATUS } from '../../../src/core/types.ts';
+import { STATUS } from '../../../src/core/types.ts';
+import { LateViolation } from '../../world/faults.ts';
+import { EvictionCheck } from '../invariants/needless-eviction.ts';
 import { TransactionResults } from '../invariants/transaction-results.ts';
 import { violate } from '../online/violate.ts';
 import { type Answer, answer } from './answer.ts';
 import { commandsOf, type TextCommand, textIn } from './commands.ts';
+import { CommittedLog, showEntry } from './committed-log.ts';
+import { type Difference, differencesOf } from './differences.ts';
 import { Journal } from './journal.ts';
-import { nextDeadlineOf } from './key-space.ts';
 import { checkReaders } from './readers.ts';
 import type { StoredSession } from './sessions.ts';
+import { showPlace } from './show.ts';
 import { ReferenceStore } from './store.ts';
 import { type Structure, Witness } from './witness.ts';
 
@@ -46,6 +45,9 @@ const CHAIN_HEAD_BYTES = 40;
 const DIGEST_BYTES = 8;
 /** The minimum number of entries between two full comparisons of a replica. */
 const ENTRIES_PER_COMPARISON = 40;
+/** The same between two runs of the store's own checks on the witness. */
+const ENTRIES_PER_SELF_CHECK = 100;
+const SHOWN_KEYS_MAX = 3;
 /** How many chain values are kept. A replica that lags further gets a snapshot. */
 const CHAINS_MAX = 20_000;
 
@@ -55,7 +57,8 @@ interface Chain {
 }
 
 export class ReferenceChecker {
-  readonly transactions = new TransactionResults();
+  readonly transactions: TransactionResults;
+  readonly evictions = new EvictionCheck();
   readonly journal = new Journal();
   #index = 0;
   #store: ReferenceStore | null = null;
@@ -65,9 +68,16 @@ export class ReferenceChecker {
   readonly #ahead = new Map<number, Uint8Array>();
   readonly #comparedAt = new WeakMap<StoreState, number>();
   readonly #expiredPerEntryMax: number;
+  readonly #nowUs: () => number;
+  readonly #log = new CommittedLog();
+  /** The witness has passed the store's own checks at this index. */
+  #soundAt = 0;
 
-  constructor(expiredPerEntryMax: number) {
+  /** `nowUs` dates each entry, so that a failure can say when it began. */
+  constructor(expiredPerEntryMax: number, nowUs = (): number => 0) {
     this.#expiredPerEntryMax = expiredPerEntryMax;
+    this.#nowUs = nowUs;
+    this.transactions = new TransactionResults(nowUs);
   }
 
   /** Null until the group has formed. */
@@ -83,8 +93,43 @@ export class ReferenceChecker {
       const next = this.#ahead.get(this.#index + 1);
       if (next === undefined) return;
       this.#ahead.delete(++this.#index);
-      this.#take(next);
+      try {
+        this.#take(next);
+      } catch (error) {
+        if (error instanceof InvariantViolation)
+          addLines(error, this.#showFailedEntry(next, error));
+        throw error;
+      }
+      this.#log.add({ entry: next, timeUs: this.#nowUs(), revision: this.#store?.revision ?? 0 });
+      if (this.#index >= this.#soundAt + ENTRIES_PER_SELF_CHECK) this.#checkWitness();
     }
+  }
+
+  #showFailedEntry(entry: Uint8Array, { message }: Error): string[] {
+    return showEntry(this.#index, entry, Number(/command (\d+) has/.exec(message)?.[1] ?? 0));
+  }
+
+  /** If the store's own checks fail, a second witness looks for the first entry after which they do. */
+  #checkWitness(): void {
+    if (errorOf(() => this.#witness?.checkWhole()) === null) {
+      this.#soundAt = this.#index;
+      return;
+    }
+    const witness = this.#witnessAt(this.#soundAt);
+    for (const entry of this.#log.through(this.#index).slice(this.#soundAt)) {
+      witness.apply(entry);
+      const error = errorOf(() => witness.checkWhole());
+      if (error === null) continue;
+      const index = witness.state.appliedIndex;
+      const lines = [`after entry ${index} a store fails its own checks: ${error.message}`];
+      const message = [...lines, ...showEntry(index, entry)].join('\n');
+      const late = new LateViolation('state-machine-safety', message, this.#log.timeUsOf(index));
+      throw Object.assign(late, { stack: error.stack });
+    }
+  }
+
+  #witnessAt(index: number): Witness {
+    return Witness.after(this.#log.through(index), this.#store!.group, this.#expiredPerEntryMax);
   }
 
   #take(entry: Uint8Array): void {
@@ -97,6 +142,8 @@ export class ReferenceChecker {
       this.#store.onExecuted = (command, result) => this.transactions.applied(command, result);
     }
     const store = this.#store;
+    const at = { index: this.#index, term: header.term };
+    if (store !== null) store.onEvicting = (victim) => this.evictions.evicting(at, store, victim);
     store?.atTime(header, () => this.transactions.changed(store));
     store?.beginEntry(header);
     if (store !== null) this.transactions.changed(store);
@@ -107,6 +154,7 @@ export class ReferenceChecker {
     );
     const firstFlags = commands.length > 0 ? entry[ENTRY_HEADER_BYTES + FLAGS_AT]! : 0;
     if (store?.endEntry(firstFlags) === true) this.transactions.changed(store);
+    if (store !== null) this.evictions.afterEntry(this.#index, store);
     const statuses = answers.map(({ status }) => status);
     this.#advanceChain(header, statuses, store && this.#witness!.follow(entry, answers, store));
   }
@@ -151,12 +199,7 @@ export class ReferenceChecker {
     const { appliedIndex, chainLow, chainHigh } = state;
     const chain = this.#chains.get(appliedIndex);
     if (chain === undefined) return;
-    if (chain.low !== chainLow || chain.high !== chainHigh) {
-      violate(
-        'state-machine-safety',
-        `at index ${appliedIndex} the state differs from the reference`,
-      );
-    }
+    if (chain.low !== chainLow || chain.high !== chainHigh) this.#explain(state);
     const comparedAt = this.#comparedAt.get(state) ?? 0;
     if (appliedIndex < this.#index || appliedIndex < comparedAt + ENTRIES_PER_COMPARISON) return;
     this.#comparedAt.set(state, appliedIndex);
@@ -167,44 +210,69 @@ export class ReferenceChecker {
   checkWholeState(state: StoreState): void {
     const reference = this.#store;
     if (state.appliedIndex !== this.#index || reference === null || state.paused !== null) return;
-    checkKeys(state, reference);
+    if (differencesOf(state, reference, false).length > 0) this.#explain(state);
     checkSessions(state, reference);
     state.budget.exempt(() => checkReaders(state, reference));
     if (state.clockOffset === reference.clockOffset) return;
     violate('state-machine-safety', 'the offset to the clocks differs from the reference');
   }
-}
 
-/** In log time as of the last entry, whatever a read has looked at since. */
-function deadlineOf(record: RecordView, { leaseClock }: StoreState): number {
-  if (!isLease(record) || record.deadline === NO_DEADLINE) return record.deadline;
-  return Math.min(record.deadline + leaseClock.lagMs, Number.MAX_SAFE_INTEGER);
-}
-
-function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
-  const record = newRecordView();
-  let count = 0;
-  for (const table of state.tables) {
-    if (table.database >= PAGES) continue;
-    const walk = new TableIterator(table);
-    for (walk.seek(0, 0); walk.address !== 0; walk.next(), count++) {
-      readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);
-      const key = textIn(record.bytes, record.keyAt, record.keyBytes);
-      const stored = keys.databases[table.database]!.get(key);
-      const isSame =
-        stored !== undefined &&
-        (typeof stored.value === 'object'
-          ? record.isTyped
-          : !record.isTyped &&
-            stored.value === textIn(record.bytes, record.valueAt, record.valueBytes)) &&
-        stored.revision === record.revision &&
-        nextDeadlineOf(stored) === deadlineOf(record, state);
-      if (isSame) continue;
-      const name = `key ${key} of database ${table.database}`;
-      violate('state-machine-safety', `${name} differs from the reference`);
-    }
+  /** Fails with the keys in which the replica differs, and with the commands that have written them. */
+  #explain(state: StoreState): never {
+    const index = state.appliedIndex;
+    const entries = this.#log.through(index);
+    const then = new ReferenceChecker(this.#expiredPerEntryMax);
+    for (const [at, entry] of entries.entries()) then.committed(at + 1, entry);
+    const differences: Difference[] = [];
+    state.budget.exempt(() => differences.push(...differencesOf(state, then.store!, true)));
+    const keyLines = differences
+      .slice(0, SHOWN_KEYS_MAX)
+      .flatMap((it) => [
+        `  ${showPlace(it)} ${it.what}`,
+        ...this.#log.showWrites(it, index, then.journal),
+      ]);
+    const { chainLow, chainHigh } = this.#witnessAt(index).state;
+    const isApplyRight = then.#chain.low === chainLow && then.#chain.high === chainHigh;
+    const lines = [
+      `at index ${index} a replica of group ${then.store!.group} differs from the reference in ${differences.length} keys`,
+      ...keyLines,
+      ...showTotals(state, then.store!),
+      ...showEntry(index, entries.at(-1)!),
+      isApplyRight ? ONLY_THE_REPLICA : EVERY_STORE,
+    ];
+    violate('state-machine-safety', lines.join('\n'));
   }
-  if (count !== keys.size) violate('state-machine-safety', `${keys.size - count} keys are missing`);
+}
+
+const ONLY_THE_REPLICA =
+  '  A store that only applies the log agrees with the reference. So the cause lies in what a node adds:\n' +
+  '  cold values, snapshots, paused commands, moved records, or the replay of a script from its effects.';
+const EVERY_STORE = '  A store that only applies the log differs too. So the cause lies in apply.';
+
+function showTotals(state: StoreState, { revision, keys }: ReferenceStore): string[] {
+  const totals = [
+    ['revision', state.revision, revision],
+    ['count of bytes towards the quota', logicalBytes(state), keys.logicalBytes],
+  ] as const;
+  return totals
+    .filter(([, actual, expected]) => actual !== expected)
+    .map(
+      ([name, actual, expected]) =>
+        `  Its ${name} is ${actual}, but the reference has ${expected}.`,
+    );
+}
+
+function errorOf(check: () => void): Error | null {
+  try {
+    check();
+    return null;
+  } catch (error) {
+    return error as Error;
+  }
+}
+
+function addLines(error: Error, lines: readonly string[]): void {
+  error.message = [error.message, ...lines].join('\n');
 }
 
 function checkSessions({ sessions }: StoreState, reference: ReferenceStore): void {

@@ -18,6 +18,7 @@ import {
   nextDeadlineOf,
   type Place,
   quotaOf,
+  type StoredKey,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
 import type { ReferenceStore } from './store.ts';
@@ -57,7 +58,7 @@ export function shareOf(it: Group): number {
 type Victim = Place & { readonly revision: number };
 
 /** Null: the value is malformed. */
-function victimsIn(value: string): { victims: Victim[]; isLast: boolean } | null {
+export function victimsIn(value: string): { victims: Victim[]; isLast: boolean } | null {
   const view = new DataView(bytesOf(value).buffer);
   if (value.length < 8 || view.getUint32(4, true) > 1) return null;
   const victims: Victim[] = [];
@@ -73,10 +74,18 @@ function victimsIn(value: string): { victims: Victim[]; isLast: boolean } | null
   return victims.length > 256 ? null : { victims, isLast: view.getUint32(4, true) === 1 };
 }
 
-function mayGo({ keys, settings, time }: ReferenceStore, { database, key, revision }: Victim) {
+function mayGo({ keys, settings, time }: ReferenceStore, victim: Victim): boolean {
+  const stored = keys.databases[victim.database]!.get(victim.key);
+  if (stored?.revision !== victim.revision || nextDeadlineOf(stored) < time) return false;
+  return isInScope(settings, victim, stored);
+}
+
+export function isInScope(
+  settings: Settings,
+  { database, key }: Place,
+  stored: StoredKey,
+): boolean {
   const { maxmemoryPolicy, maxmemoryPrefixes, maxmemoryDatabases } = settings.named;
-  const stored = keys.databases[database]!.get(key);
-  if (stored?.revision !== revision || nextDeadlineOf(stored) < time) return false;
   if (stored.value instanceof Lease) return false;
   if (maxmemoryPolicy.startsWith('volatile') && stored.deadline === NEVER) return false;
   if (maxmemoryDatabases.length > 0 && !maxmemoryDatabases.includes(database)) return false;
@@ -121,6 +130,7 @@ export function evict(store: ReferenceStore, value: string): Answer {
     if (!mayGo(store, victim)) continue;
     if (isLeased(store, victim))
       violate('state-machine-safety', `leased key ${victim.key} was evicted`);
+    store.onEvicting(victim);
     store.keys.set(victim.database, victim.key, null);
     store.evictedKeys++;
   }

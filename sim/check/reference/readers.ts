@@ -29,6 +29,7 @@ import { Draft } from './draft.ts';
 import { indexesIn } from './indexes.ts';
 import type { StoredKey } from './key-space.ts';
 import { DATABASES, endOf } from './key-space.ts';
+import { showResults } from './show.ts';
 import type { ReferenceStore } from './store.ts';
 
 /** These limits keep the check cheaper than the run. */
@@ -110,7 +111,14 @@ function checkGet(key: string, stored: StoredKey | null, lane: ResultLane, row: 
   if (typeof stored.value === 'object' && status === STATUS.WRONG_TYPE) return;
   const isSame = valueIn(lane, row) === stored.value && lane.revision[row] === stored.revision;
   if (status === STATUS.VALUE && isSame) return;
-  violate('linearizable', `GET returns the wrong result for key ${key}`);
+  const value = typeof stored.value === 'string' ? stored.value : null;
+  const actual = { status: status!, revision: lane.revision[row]!, value: valueIn(lane, row) };
+  const expected = {
+    status: value === null ? STATUS.WRONG_TYPE : STATUS.VALUE,
+    revision: stored.revision,
+    value,
+  };
+  violate('linearizable', `GET of key ${key} has ${showResults(actual, expected)}`);
 }
 
 const readCommandOf = (database: number, value: Uint8Array) =>
@@ -152,7 +160,10 @@ function checkAbsences(state: StoreState, reference: ReferenceStore, database: n
   const [ours, wanted] = [actual, expected.value!].map((rows) => decodeRows(bytesOf(rows)));
   const at = wanted!.findIndex(({ status }, row) => status !== ours![row]?.status);
   const [key, created] = gone[Math.max(0, at) >>> 1]!;
-  const what = at % 2 === 0 ? 'counts as unchanged' : 'is judged differently than in the reference';
+  const what =
+    at % 2 === 0
+      ? `counts as unchanged for a WATCH from revision ${created - 1}, when it was missing too`
+      : 'counts as changed for a WATCH from after its removal';
   violate(
     'linearizable',
     `key ${key}, which was created at revision ${created} and is gone, ${what}`,

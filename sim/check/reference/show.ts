@@ -6,6 +6,8 @@ import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import type { Answer } from './answer.ts';
 import { commandListOf } from './command-list.ts';
 import type { TextCommand } from './commands.ts';
+import { victimsIn } from './eviction.ts';
+import type { Place } from './key-space.ts';
 
 const TEXT_MAX = 160;
 const WORD_MAX = 48;
@@ -56,13 +58,18 @@ export function showCall(payload: string): string | null {
 export function showCommand(command: TextCommand | null): string {
   if (command === null) return 'a malformed command';
   const { operation, flags, key, value, database } = command;
+  const victims = operation === OPERATION.EVICT ? victimsIn(value)?.victims : undefined;
+  if (victims !== undefined) return showWords(['EVICT', ...victims.map((it) => it.key)]);
   const call = operation === OPERATION.COMMANDS ? showCall(value) : null;
   const plain = `${showWords([nameIn(OPERATION, operation), key, value])} in database ${database}`;
   const named = Object.entries(COMMAND_FLAG).filter(([, flag]) => (flags & flag) !== 0);
   return `${call ?? plain}${named.map(([name]) => ` [${name}]`).join('')}`;
 }
 
-export const showStatus = (status: number): string => nameIn(STATUS, status);
+export const showPlace = ({ database, key }: Place): string =>
+  `the key ${showWords([key])} of database ${database}`;
+
+const showStatus = (status: number): string => nameIn(STATUS, status);
 
 /** What differs between a result and that of the reference. */
 export function showResults(actual: Answer, expected: Answer): string {

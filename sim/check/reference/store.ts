@@ -70,6 +70,8 @@ export class ReferenceStore {
   evictedKeys = 0;
   /** Hears of each command that runs. A retry in a session does not run. */
   onExecuted: (command: TextCommand, result: Answer) => void = () => {};
+  /** Hears of each key that is about to be evicted. */
+  onEvicting: (victim: Place) => void = () => {};
   readonly owns: ((key: string) => boolean) | null;
   readonly group: number;
   #term = 0;

@@ -7,29 +7,23 @@
  */
 
 import type { Millis } from '../../../src/base/units.ts';
+import { checkWholeStore } from '../../../src/core/apply/check.ts';
 import { store as machine } from '../../../src/core/apply/step.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
-import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { Sum } from '../../../src/core/engine/digest.ts';
-import {
-  clearStoreOut,
-  newStoreOut,
-  type StoreEvent,
-  type StoreState,
-  timesAt,
-} from '../../../src/core/engine/state.ts';
+import { clearStoreOut, newStoreOut, type StoreState } from '../../../src/core/engine/state.ts';
 import { liveKeys, recordsDigest } from '../../../src/core/engine/totals.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
-import { OPERATION, PAGES } from '../../../src/core/types.ts';
+import { PAGES } from '../../../src/core/types.ts';
 import { snowball } from '../../../src/stemmers/snowball.ts';
 import { SIMULATED_SCRIPTS } from '../../world/scripts.ts';
 import { violate } from '../online/violate.ts';
 import type { Answer } from './answer.ts';
-import { REPLIES_AT } from './command-list.ts';
 import { bytesOf, textIn } from './commands.ts';
+import { elementDifference } from './differences.ts';
 import { canonical } from './etcd/store.ts';
-import type { KeySpace, Model, StoredKey } from './key-space.ts';
+import type { KeySpace, StoredKey } from './key-space.ts';
+import { showPlace, showResults } from './show.ts';
 import type { ReferenceStore } from './store.ts';
 
 const REGION_BYTES = 1024 * 1024;
@@ -79,48 +73,50 @@ export class Witness {
       this.#waiting.push(entry);
       return { pages: 0, digest: new Sum() };
     }
-    for (const next of [...(this.#waiting ?? []), entry]) {
-      this.#step({ kind: 'apply', entry: next, reads: null });
-    }
+    for (const next of [...(this.#waiting ?? []), entry]) this.apply(next);
     this.#waiting = null;
     const { writes } = this.#out;
-    for (const [row, { status, revision, value, name }] of answers.entries()) {
-      const isSame = writes.status[row] === status && writes.revision[row] === revision;
-      const actual = isSame && name ? canonical(name, writes.value(row)) : valueIn(writes, row);
-      if (isSame && (value === null || value === actual)) continue;
-      const ours = JSON.stringify([writes.status[row], writes.revision[row], actual]).slice(0, 200);
-      const wanted = JSON.stringify([status, revision, value]).slice(0, 200);
-      this.#fail(`command ${row} has another result than in the reference: ${ours}, not ${wanted}`);
+    for (const [row, expected] of answers.entries()) {
+      const [status, revision] = [writes.status[row]!, writes.revision[row]!];
+      const isSame = expected.status === status && expected.revision === revision;
+      const { name } = expected;
+      const value = isSame && name ? canonical(name, writes.value(row)) : valueIn(writes, row);
+      if (isSame && (expected.value === null || expected.value === value)) continue;
+      const difference = showResults({ status, revision, value }, expected);
+      violate('state-machine-safety', `command ${row} has ${difference}`);
     }
     this.#probe(reference);
     return structureOf(this.#state, reference.keys);
   }
 
   #probe(reference: ReferenceStore): void {
-    for (const [stored, { database, key }] of reference.keys.collections) {
+    for (const [stored, place] of reference.keys.collections) {
       if (this.#probed.has(stored)) continue;
       this.#probed.add(stored);
-      const probes = [
-        ['MEMORY', 'USAGE', key],
-        ['PEXPIRETIME', key],
-        ...(stored.value as Model).probes(key),
-      ];
-      const value = encodeCommandList(probes.map((words) => ({ words, database })));
-      const bytes = encodeCommand({ operation: OPERATION.READ_COMMANDS, value });
-      const batch = { bytes, used: bytes.length, count: 1, ordinals: new Uint32Array(1) };
-      this.#step({ kind: 'read', batch, times: timesAt(0) });
-      const expected = reference.readCommands(textIn(value, 0, value.length)).value!;
-      if (valueIn(this.#out.reads, 0).slice(REPLIES_AT) === expected.slice(REPLIES_AT)) continue;
-      this.#fail(`collection ${key} of database ${database} differs from the reference`);
+      const what = elementDifference(this.#state, reference, place);
+      if (what !== null) violate('state-machine-safety', `${showPlace(place)} ${what}`);
     }
   }
 
-  #step(event: StoreEvent): void {
-    clearStoreOut(this.#out);
-    machine.step(this.#state, event, 0 as Millis, this.#out);
+  /** Runs the store's own checks of all its data. */
+  checkWhole(): void {
+    if (this.#waiting === null) checkWholeStore(this.#state);
   }
 
-  #fail(what: string): void {
-    violate('state-machine-safety', `at index ${this.#state.appliedIndex} ${what}`);
+  /** A store that has applied the entries. Only a failure needs one. */
+  static after(entries: readonly Uint8Array[], group: number, expiredPerEntryMax: number): Witness {
+    const witness = new Witness(group, expiredPerEntryMax);
+    witness.#waiting = null;
+    for (const entry of entries) witness.apply(entry);
+    return witness;
+  }
+
+  get state(): StoreState {
+    return this.#state;
+  }
+
+  apply(entry: Uint8Array): void {
+    clearStoreOut(this.#out);
+    machine.step(this.#state, { kind: 'apply', entry, reads: null }, 0 as Millis, this.#out);
   }
 }

@@ -28,6 +28,8 @@ const CACHE_EVENT = eventKind('cache');
 /** Mean intervals between the clients' requests. 0: the run has no cache. */
 const INTERVALS_MS = [0, 15, 40, 100];
 const OPERATOR_MS = 400;
+/** Beside quick clients, the operator acts once in so many of their steps. */
+const OPERATOR_STEPS_MAX = 50;
 const REQUESTS_MAX = 1_000;
 const CLIENTS = 2;
 const CACHE_SIZES = [0, 0, 0, 500, 3_000, 10_000];
@@ -86,7 +88,7 @@ export class CacheClients {
       return 'again';
     });
     // An earlier change may still commit after the end, so the operator stays.
-    recur({ ...timing, meanMs: OPERATOR_MS }, () => {
+    recur({ ...timing, meanMs: Math.min(OPERATOR_MS, OPERATOR_STEPS_MAX * meanMs) }, () => {
       if (!this.#isOperating) return 'over';
       this.#operate();
       return 'again';

@@ -49,8 +49,9 @@ const WATCHED_CHANGES = [
   ...[['EXPIRE it 1000000'], ['RENAME it blob'], ['SET it filler NX']],
   ...new Array<string[]>(3).fill(['SET it filler', 'DEL it']),
 ];
+const MARKS = 3;
 const KEYS: Readonly<Record<string, number>> = {
-  ...{ string: 4, mark: 3, blob: 2, counter: 1, list: 2, hash: 1, zset: 1 },
+  ...{ string: 4, mark: MARKS, blob: 2, counter: 1, list: 2, hash: 1, zset: 1 },
 };
 
 class Player {
@@ -129,7 +130,7 @@ class Player {
     const other = this.#others.find((it) => it !== null && it !== this)?.pair;
     if (other === undefined) return;
     const { database } = pair.main.model;
-    const keyOf = (): string => `${other.prefix}mark${this.#stream.below(KEYS['mark']!)}`;
+    const keyOf = (): string => `${other.prefix}mark${this.#stream.below(MARKS)}`;
     const reads = Array.from({ length: 8 }, () => ['GET', keyOf()]);
     let seen = 0;
     pair.main.caller.sendAll(reads, ([, key], reply) => {

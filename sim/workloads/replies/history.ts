@@ -31,6 +31,13 @@ export class History {
   refused = 0;
   unknown = 0;
   #position = 0;
+  /** The simulated time of each position at which a request was answered. */
+  readonly answeredUs = new Map<number, number>();
+  readonly #nowUs: () => number;
+
+  constructor(nowUs = (): number => 0) {
+    this.#nowUs = nowUs;
+  }
 
   /** `connection` is the unique number of a connection whose requests execute in order. */
   call(process: string, key: string, call: StoreCall, connection: number): Pending {
@@ -52,6 +59,7 @@ export class History {
 
   answered(pending: Pending, result: string | null): void {
     pending.returnAt = ++this.#position;
+    this.answeredUs.set(pending.returnAt, this.#nowUs());
     pending.result = result;
     pending.isDone = true;
     this.completed++;

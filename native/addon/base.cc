@@ -19,14 +19,20 @@ napi_value crc32c(napi_env env, napi_callback_info info) {
   return number(env, base::crc32c(bytes_of(env, arguments[0]).data + from, to - from, seed));
 }
 
-// wyhash(bytes, seedHigh, seedLow, into: Uint8Array(8)): the hash, little-endian.
+// The arguments seedHigh, seedLow and hasOwnSecrets, from number `first` on.
+template <std::size_t Count>
+base::HashSeed seed_of(napi_env env, const Arguments<Count>& arguments, std::size_t first) {
+  const auto high = static_cast<std::uint64_t>(number_of(env, arguments[first]));
+  const auto low = static_cast<std::uint64_t>(number_of(env, arguments[first + 1]));
+  return base::HashSeed(high << 32 | low, number_of(env, arguments[first + 2]) != 0);
+}
+
+// wyhash(bytes, seedHigh, seedLow, hasOwnSecrets, into: Uint8Array(8)): the hash, little-endian.
 napi_value wyhash(napi_env env, napi_callback_info info) {
-  const Arguments<4> arguments(env, info, "wyhash");
+  const Arguments<5> arguments(env, info, "wyhash");
   const Span bytes = bytes_of(env, arguments[0]);
-  const auto high = static_cast<std::uint64_t>(number_of(env, arguments[1]));
-  const auto low = static_cast<std::uint64_t>(number_of(env, arguments[2]));
-  const std::uint64_t hash = base::wyhash(bytes.data, bytes.size, high << 32 | low);
-  const Span into = bytes_of(env, arguments[3]);
+  const std::uint64_t hash = base::wyhash(bytes.data, bytes.size, seed_of(env, arguments, 1));
+  const Span into = bytes_of(env, arguments[4]);
   for (std::size_t at = 0; at < into.size && at < 8; at++) {
     into.data[at] = static_cast<std::uint8_t>(hash >> (8 * at));
   }
@@ -51,29 +57,28 @@ napi_value checksum(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
-// findKeys(bytes, count, from, to, seedHigh, seedLow, slotPlaces, capacities, lengths,
-// regionPlaces, unitShift, high, low, slots, addresses). The table's arrays are Float64Arrays, the
-// first three by shard. The last four are Uint32Arrays of at least `count` elements.
+// findKeys(bytes, count, from, to, seedHigh, seedLow, hasOwnSecrets, slotPlaces, capacities,
+// lengths, regionPlaces, unitShift, high, low, slots, addresses). The table's arrays are
+// Float64Arrays, the first three by shard. The last four are Uint32Arrays of at least `count`
+// elements.
 napi_value find_keys(napi_env env, napi_callback_info info) {
-  const Arguments<15> arguments(env, info, "findKeys");
-  const auto high = static_cast<std::uint64_t>(number_of(env, arguments[4]));
-  const auto low = static_cast<std::uint64_t>(number_of(env, arguments[5]));
+  const Arguments<16> arguments(env, info, "findKeys");
   const base::Shards shards{
-      .places = elements_of<double>(env, arguments[6]),
-      .capacities = elements_of<double>(env, arguments[7]),
-      .lengths = elements_of<double>(env, arguments[8]),
+      .places = elements_of<double>(env, arguments[7]),
+      .capacities = elements_of<double>(env, arguments[8]),
+      .lengths = elements_of<double>(env, arguments[9]),
   };
   const base::Regions regions{
-      .places = elements_of<double>(env, arguments[9]),
-      .unit_shift = static_cast<std::uint32_t>(number_of(env, arguments[10])),
+      .places = elements_of<double>(env, arguments[10]),
+      .unit_shift = static_cast<std::uint32_t>(number_of(env, arguments[11])),
   };
   const base::Found found{
-      .high = elements_of<std::uint32_t>(env, arguments[11]),
-      .low = elements_of<std::uint32_t>(env, arguments[12]),
-      .slots = elements_of<std::uint32_t>(env, arguments[13]),
-      .addresses = elements_of<std::uint32_t>(env, arguments[14]),
+      .high = elements_of<std::uint32_t>(env, arguments[12]),
+      .low = elements_of<std::uint32_t>(env, arguments[13]),
+      .slots = elements_of<std::uint32_t>(env, arguments[14]),
+      .addresses = elements_of<std::uint32_t>(env, arguments[15]),
   };
-  base::find_keys(ranges_of(env, arguments), high << 32 | low, shards, regions, found);
+  base::find_keys(ranges_of(env, arguments), seed_of(env, arguments, 4), shards, regions, found);
   return nullptr;
 }
 

@@ -4,10 +4,10 @@
 #include <array>
 #include <cmath>
 #include <cstring>
+#include <span>
 
 #include "base/crc32c.h"
 #include "base/pool.h"
-#include "base/wyhash.h"
 
 namespace apex::base {
 namespace {
@@ -74,8 +74,9 @@ std::uint32_t key_bytes_of(const std::uint8_t* record) {
   return load<std::uint16_t>(record + 4) | (is_long ? 1U << 16 : 0);
 }
 
-bool has_key(const std::uint8_t* record, const std::uint8_t* key, std::uint32_t bytes) {
-  return key_bytes_of(record) == bytes && std::memcmp(key_of(record), key, bytes) == 0;
+bool has_key(const std::uint8_t* record, std::span<const std::uint8_t> key) {
+  return key_bytes_of(record) == key.size() &&
+         std::memcmp(key_of(record), key.data(), key.size()) == 0;
 }
 
 // A lookup's position among the slots of a shard.
@@ -100,9 +101,33 @@ Walk begin_at_home(const Shards& shards, std::uint32_t high) {
   return {slots, slots + 2 * home, slots + 2 * count, high};
 }
 
+// Skips the records that have the key's upper half of the hash, but sort before it: by the lower
+// half, and then by their bytes. Chosen names can make thousands of them.
+void skip_earlier_ties(Walk& walk, std::span<const std::uint8_t> key, const HashSeed& seed,
+                       const Regions& regions) {
+  const auto low_of = [&](std::span<const std::uint8_t> bytes) {
+    return static_cast<std::uint32_t>(wyhash(bytes.data(), bytes.size(), seed));
+  };
+  const std::uint32_t low = low_of(key);
+  const auto is_earlier = [&](const std::uint32_t* slot) {
+    if (slot[1] == 0 || slot[0] != walk.high) return false;
+    const std::uint8_t* const record = record_at(regions, slot[1]);
+    const std::span other(key_of(record), key_bytes_of(record));
+    const std::uint32_t other_low = low_of(other);
+    return other_low == low ? std::ranges::lexicographical_compare(other, key) : other_low < low;
+  };
+  for (const std::uint32_t* end = walk.end; walk.at < end;) {
+    const std::uint32_t* const middle = walk.at + (end - walk.at) / 4 * 2;
+    if (is_earlier(middle))
+      walk.at = middle + 2;
+    else
+      end = middle;
+  }
+}
+
 // Each pass prefetches what the next one reads: slots, then records.
-void find_some(const Ranges& keys, std::uint64_t seed, const Shards& shards, const Regions& regions,
-               const Found& found) {
+void find_some(const Ranges& keys, const HashSeed& seed, const Shards& shards,
+               const Regions& regions, const Found& found) {
   std::array<Walk, kBatchKeys> walks;
   for (std::size_t at = 0; at < keys.count; at++) {
     const std::uint32_t from = keys.from[at];
@@ -122,12 +147,17 @@ void find_some(const Ranges& keys, std::uint64_t seed, const Shards& shards, con
     const std::uint32_t from = keys.from[at];
     found.slots[at] = walk.is_at_hash() ? kNoSlot : walk.slot();
     found.addresses[at] = 0;
-    for (; walk.is_at_hash(); walk.at += 2) {
-      if (!has_key(record_at(regions, walk.at[1]), keys.bytes + from, keys.to[at] - from)) continue;
-      found.slots[at] = walk.slot();
-      found.addresses[at] = walk.at[1];
-      break;
+    const std::span key(keys.bytes + from, keys.to[at] - from);
+    const auto is_at_key = [&] {
+      return walk.is_at_hash() && has_key(record_at(regions, walk.at[1]), key);
+    };
+    if (!walk.is_at_hash()) continue;
+    if (!is_at_key()) {
+      skip_earlier_ties(walk, key, seed, regions);
+      if (!is_at_key()) continue;
     }
+    found.slots[at] = walk.slot();
+    found.addresses[at] = walk.at[1];
   }
 }
 
@@ -148,8 +178,8 @@ void checksum(const Ranges& ranges, std::uint32_t* crcs) {
     some(0, count);
 }
 
-void find_keys(const Ranges& keys, std::uint64_t seed, const Shards& shards, const Regions& regions,
-               const Found& found) {
+void find_keys(const Ranges& keys, const HashSeed& seed, const Shards& shards,
+               const Regions& regions, const Found& found) {
   for (std::size_t first = 0; first < keys.count; first += kBatchKeys) {
     const std::size_t count = std::min(kBatchKeys, keys.count - first);
     find_some(

@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/wyhash.h"
+
 namespace apex::base {
 
 // Range n is bytes [from[n], to[n]): a key, or a value.
@@ -46,8 +48,8 @@ struct Found {
 
 inline constexpr std::uint32_t kNoSlot = 0xffff'ffff;
 
-void find_keys(const Ranges& keys, std::uint64_t seed, const Shards& shards, const Regions& regions,
-               const Found& found);
+void find_keys(const Ranges& keys, const HashSeed& seed, const Shards& shards,
+               const Regions& regions, const Found& found);
 
 struct Record {
   const std::uint8_t* value = nullptr;

@@ -49,7 +49,7 @@ TEST("the pool gives the same checksums for large inputs") {
 // A table of two regions, of which shard 0 has slots; its keys' hashes are made up.
 namespace {
 
-constexpr std::uint64_t kSeed = 0x0123'4567'89ab'cdef;
+const apex::base::HashSeed kSeed(0x0123'4567'89ab'cdef);
 
 std::uint64_t hash_of(const std::string& key) {
   return apex::base::wyhash(key.data(), key.size(), kSeed);
@@ -126,18 +126,40 @@ struct Table {
 
 }  // namespace
 
-TEST("a key is found after others with the same home slot or hash") {
-  const std::string key = "the key";
-  const std::uint32_t high = high_of(key);
+TEST("a key is found after others with the same home slot or upper half of the hash") {
+  std::vector<std::string> keys{"the key", "another", "the key and more"};
+  std::ranges::sort(keys, {}, [](const auto& key) { return hash_of(key) & 0xffff'ffff; });
   for (const bool has_deadline : {false, true}) {
     Table table;
-    const std::uint32_t other = table.put(1, 3, "another", false);
-    const std::uint32_t longer = table.put(1, 7, "the key and more", has_deadline);
-    const std::uint32_t mine = table.put(2, 9, key, has_deadline);
-    table.place(high >> 26, 1, {high - 1, other, high, other, high, longer, high, mine, 0, 0});
-    CHECK((table.find(key)[0] == Place{3, mine}));
-    table.place(high >> 26, 1, {high - 1, other, high, other, 0, 0, high, mine});
-    CHECK((table.find(key)[0] == Place{kNoSlot, 0}));
+    const std::vector<std::uint32_t> at{table.put(1, 3, keys[0], false),
+                                        table.put(1, 7, keys[1], has_deadline),
+                                        table.put(2, 9, keys[2], has_deadline)};
+    for (std::uint32_t rank = 0; rank < 3; rank++) {
+      const std::uint32_t high = high_of(keys[rank]);
+      table.place(high >> 26, 1, {high - 1, at[0], high, at[0], high, at[1], high, at[2], 0, 0});
+      CHECK((table.find(keys[rank])[0] == Place{rank + 1, at[rank]}));
+    }
+  }
+}
+
+TEST("among keys that share their whole hash, each is found, and no other") {
+  // The first word equals a published secret, so the hash ignores the second.
+  const auto key_of = [](int number) {
+    return "\xc9\xac\x2e\x96\x93\x4b\xb8\x8b" + std::to_string(10'000'000 + number) +
+           "the same ending.";
+  };
+  const std::uint32_t high = high_of(key_of(0));
+  Table table;
+  std::vector<std::uint32_t> slots;
+  for (std::uint32_t rank = 0; rank < 50; rank++) {
+    const std::string key = key_of(static_cast<int>(2 * rank + 1));
+    CHECK_EQUAL(hash_of(key), hash_of(key_of(0)));
+    slots.insert(slots.end(), {high, table.put(1, 4 * rank, key, false)});
+  }
+  table.place(high >> 26, 1, slots);
+  for (std::uint32_t number = 0; number <= 100; number++) {
+    const Place wanted = number % 2 == 1 ? Place{number / 2, slots[number]} : Place{kNoSlot, 0};
+    CHECK((table.find(key_of(static_cast<int>(number)))[0] == wanted));
   }
 }
 

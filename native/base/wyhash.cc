@@ -5,8 +5,8 @@
 namespace apex::base {
 namespace {
 
-constexpr std::uint64_t kSecret[4] = {0x2d358dccaa6c78a5, 0x8bb84b93962eacc9, 0x4b33a62ed433d4a3,
-                                      0x4d5a2da51de1aa47};
+constexpr std::array<std::uint64_t, 4> kPublishedSecrets = {0x2d358dccaa6c78a5, 0x8bb84b93962eacc9,
+                                                            0x4b33a62ed433d4a3, 0x4d5a2da51de1aa47};
 constexpr std::size_t kWideBytes = 48;
 
 __extension__ using Wide = unsigned __int128;
@@ -32,9 +32,20 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "requires a little-endi
 
 }  // namespace
 
-std::uint64_t wyhash(const void* data, std::size_t size, std::uint64_t seed) {
+HashSeed::HashSeed(std::uint64_t value, bool has_own_secrets)
+    : seed(value), secrets(kPublishedSecrets) {
+  if (!has_own_secrets) return;
+  const HashSeed published = *this;
+  for (std::uint8_t number = 0; number < 4; number++) {
+    secrets[number] = wyhash(&number, 1, published);
+  }
+}
+
+std::uint64_t wyhash(const void* data, std::size_t size, const HashSeed& hash_seed) {
+  const auto& secrets = hash_seed.secrets;
+  std::uint64_t seed = hash_seed.seed;
   const auto* at = static_cast<const std::uint8_t*>(data);
-  seed ^= mix(seed ^ kSecret[0], kSecret[1]);
+  seed ^= mix(seed ^ secrets[0], secrets[1]);
   std::uint64_t a = 0;
   std::uint64_t b = 0;
   if (size > 16) {
@@ -43,14 +54,14 @@ std::uint64_t wyhash(const void* data, std::size_t size, std::uint64_t seed) {
       std::uint64_t second = seed;
       std::uint64_t third = seed;
       for (; left >= kWideBytes; left -= kWideBytes, at += kWideBytes) {
-        seed = mix(read8(at) ^ kSecret[1], read8(at + 8) ^ seed);
-        second = mix(read8(at + 16) ^ kSecret[2], read8(at + 24) ^ second);
-        third = mix(read8(at + 32) ^ kSecret[3], read8(at + 40) ^ third);
+        seed = mix(read8(at) ^ secrets[1], read8(at + 8) ^ seed);
+        second = mix(read8(at + 16) ^ secrets[2], read8(at + 24) ^ second);
+        third = mix(read8(at + 32) ^ secrets[3], read8(at + 40) ^ third);
       }
       seed ^= second ^ third;
     }
     for (; left > 16; left -= 16, at += 16) {
-      seed = mix(read8(at) ^ kSecret[1], read8(at + 8) ^ seed);
+      seed = mix(read8(at) ^ secrets[1], read8(at + 8) ^ seed);
     }
     a = read8(at + left - 16);
     b = read8(at + left - 8);
@@ -62,9 +73,9 @@ std::uint64_t wyhash(const void* data, std::size_t size, std::uint64_t seed) {
     a = static_cast<std::uint64_t>(at[0]) << 16 | static_cast<std::uint64_t>(at[size >> 1]) << 8 |
         at[size - 1];
   }
-  const Wide product = static_cast<Wide>(a ^ kSecret[1]) * (b ^ seed);
-  return mix(static_cast<std::uint64_t>(product) ^ kSecret[0] ^ size,
-             static_cast<std::uint64_t>(product >> 64) ^ kSecret[1]);
+  const Wide product = static_cast<Wide>(a ^ secrets[1]) * (b ^ seed);
+  return mix(static_cast<std::uint64_t>(product) ^ secrets[0] ^ size,
+             static_cast<std::uint64_t>(product >> 64) ^ secrets[1]);
 }
 
 }  // namespace apex::base

@@ -121,4 +121,12 @@ TEST("the hashes of a pattern are right around every branch") {
   }
 }
 
+TEST("a hash with its own secrets equals that of src/base/hash.test.ts") {
+  const apex::base::HashSeed seed(0x0123'4567'89ab'cdef, true);
+  std::uint8_t bytes[100];
+  for (std::uint8_t at = 0; at < 100; at++) bytes[at] = at;
+  CHECK_EQUAL(wyhash(bytes, 14, seed), 0x32c14dee54f2d78fU);
+  CHECK_EQUAL(wyhash(bytes, 100, seed), 0xbd797111e9cf4b3aU);
+}
+
 int main() { return apex::test::run(); }

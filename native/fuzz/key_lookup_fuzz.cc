@@ -19,7 +19,7 @@ namespace {
 
 using apex::base::kNoSlot;
 
-constexpr std::uint64_t kSeed = 0x0123'4567'89ab'cdef;
+const apex::base::HashSeed kSeed(0x0123'4567'89ab'cdef, true);
 constexpr std::size_t kShards = 64;
 constexpr std::uint32_t kUnitShift = 12;
 constexpr std::size_t kUnitBytes = 16;
@@ -54,7 +54,12 @@ class Table {
       if ((fate & kStored) == 0) continue;
       const std::uint64_t hash = apex::base::wyhash(key.data(), key.size(), kSeed);
       std::vector<Slot>& shard = shards[hash >> 58];
-      if ((fate & kShadowed) != 0) shard.push_back({hash, put(key + "'")});
+      if ((fate & kShadowed) != 0) {
+        // Another key gets the same upper half of the hash, and sorts by its own lower half.
+        const std::string other = key + "'";
+        const auto low = static_cast<std::uint32_t>(wyhash(other.data(), other.size(), kSeed));
+        shard.push_back({hash >> 32 << 32 | low, put(other)});
+      }
       addresses_[key] = put(key);
       shard.push_back({hash, addresses_[key]});
     }

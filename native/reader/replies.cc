@@ -92,8 +92,9 @@ base::Regions Replies::find(const Table& table, const Reads& reads) {
     std::fill_n(addresses_.begin(), reads.keys, 0);
     return regions;
   }
-  const uint64_t seed =
-      static_cast<uint64_t>(table.seed_high) << 32 | static_cast<uint64_t>(table.seed_low);
+  const base::HashSeed seed(
+      static_cast<uint64_t>(table.seed_high) << 32 | static_cast<uint64_t>(table.seed_low),
+      table.has_own_secrets != 0);
   base::find_keys(
       {reads.bytes, reads.keys, reads.from.data(), reads.to.data()}, seed,
       {doubles_at(table.slot_places), doubles_at(table.capacities), doubles_at(table.lengths)},

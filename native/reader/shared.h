@@ -39,6 +39,8 @@ struct Table {
   double unit_shift;
   double seed_high;
   double seed_low;
+  // 0 or 1.
+  double has_own_secrets;
 };
 
 inline constexpr uint32_t kFoundKeys = 32 * 1024;

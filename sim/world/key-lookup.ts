@@ -6,7 +6,7 @@
 
 import { assert } from '../../src/base/assert.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
-import { Wyhash } from '../../src/base/hash.ts';
+import { type HashSeed, Wyhash } from '../../src/base/hash.ts';
 import {
   type FoundKeys,
   type KeyLookup,
@@ -21,11 +21,13 @@ const BYTES_APART = 2 ** 31;
 
 export class SimulatedKeyLookup implements KeyLookup {
   #hash = new Wyhash(0, 0);
+  #seed: HashSeed | null = null;
   #places = 0;
 
-  find: KeyLookup['find'] = (bytes, count, from, to, seedHigh, seedLow, table, found) => {
-    const isKnown = this.#hash.seedHigh === seedHigh && this.#hash.seedLow === seedLow;
-    if (!isKnown) this.#hash = new Wyhash(seedHigh, seedLow);
+  find: KeyLookup['find'] = (bytes, count, from, to, seed, table, found) => {
+    if (seed !== this.#seed)
+      this.#hash = new Wyhash(seed.seedHigh, seed.seedLow, seed.hasOwnSecrets);
+    this.#seed = seed;
     for (let row = 0; row < count; row++) {
       this.#hash.hash(bytes, from[row]!, to[row]!);
       found.high[row] = this.#hash.high;

@@ -417,8 +417,8 @@ function isGranted({ keys, database }: ReadRequest, { grants }: Terms): boolean 
 
 const word = (): Uint32Array => new Uint32Array(1);
 
-function hashOf({ seedHigh, seedLow }: ReadTable, key: Uint8Array): Wyhash {
-  const hash = new Wyhash(seedHigh, seedLow);
+function hashOf({ seed }: ReadTable, key: Uint8Array): Wyhash {
+  const hash = new Wyhash(seed.seedHigh, seed.seedLow, seed.hasOwnSecrets);
   hash.hash(key, 0, key.length);
   return hash;
 }

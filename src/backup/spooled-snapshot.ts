@@ -125,7 +125,7 @@ export class SpooledSnapshot {
     const { settings, logTime, clockOffset, leaseLagMs, isLeaseClockStopped, meta } = this.head;
     const { state } = new Replica(meta.group);
     state.leaseClock.set(leaseLagMs, isLeaseClockStopped);
-    const tables = [new Table(state.slab, hashOfTable(0, settings.tableSeed), state.leaseClock, 0)];
+    const tables = [new Table(state.slab, hashOfTable(0, settings), state.leaseClock, 0)];
     const pages = this.#pages as unknown as Pages;
     return { ...state, settings, logTime, clockOffset, tables, pages };
   }

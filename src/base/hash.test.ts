@@ -208,3 +208,42 @@ describe('wyhash', () => {
     expect(() => new Wyhash(0, 0).hash(new Uint8Array(4), 0, 5)).toThrow('out of bounds');
   });
 });
+
+test('with its own secrets, no word of a published secret makes the hash ignore other bytes', () => {
+  const secrets = [
+    0x2d358dccaa6c78a5n,
+    0x8bb84b93962eacc9n,
+    0x4b33a62ed433d4a3n,
+    0x4d5a2da51de1aa47n,
+  ];
+  const words = secrets.flatMap((secret) => [secret, ~secret]);
+  const countBlindSpots = (hash: Wyhash): number => {
+    let count = 0;
+    for (const length of [4, 8, 13]) {
+      for (let at = 0; at + 1 < length; at++) {
+        for (const word of words) {
+          const [first, second] = [1n, 2n].map((next) => {
+            const input = new BigUint64Array(length).fill(7n);
+            input.set([word, next], at);
+            hash.hash(new Uint8Array(input.buffer), 0, 8 * length);
+            return hashToHex(hash.high, hash.low);
+          });
+          if (first === second) count++;
+        }
+      }
+    }
+    return count;
+  };
+  expect(countBlindSpots(new Wyhash(0x0123_4567, 0x89ab_cdef))).toBeGreaterThan(10);
+  expect(countBlindSpots(new Wyhash(0x0123_4567, 0x89ab_cdef, true))).toBe(0);
+});
+
+test('the secrets that a seed gives never change', () => {
+  const hash = new Wyhash(0x0123_4567, 0x89ab_cdef, true);
+  const bytes = Uint8Array.from({ length: 100 }, (_, at) => at);
+  const hashes = [14, 100].map((length) => {
+    hash.hash(bytes, 0, length);
+    return hashToHex(hash.high, hash.low);
+  });
+  expect(hashes).toEqual(['32c14dee54f2d78f', 'bd797111e9cf4b3a']);
+});

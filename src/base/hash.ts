@@ -16,25 +16,49 @@
  *    where × is the full 128-bit product and mix(x, y) = its low half ^ its high half.
  *
  * It is not a cryptographic hash. A word that equals a secret, or its complement, makes a mix constant. So
- * inputs with those bytes collide under any seed, and the seed keeps only other inputs apart.
+ * with the published secrets, inputs with those bytes collide under any seed. A hash for names that strangers
+ * choose therefore has its own secrets: secret n is the published hash of the one byte n under its seed.
  * Doubles (a × b in 53-bit pieces) and carries by comparison were measured and are slower.
  */
 import { assert } from './assert.ts';
 
-const S0_HIGH = 0x2d35_8dcc;
-const S0_LOW = 0xaa6c_78a5 | 0;
-const S1_HIGH = 0x8bb8_4b93 | 0;
-const S1_LOW = 0x962e_acc9 | 0;
-const S2_HIGH = 0x4b33_a62e;
-const S2_LOW = 0xd433_d4a3 | 0;
-const S3_HIGH = 0x4d5a_2da5;
-const S3_LOW = 0x1de1_aa47;
+const PUBLISHED_SECRETS = [
+  0x2d35_8dcc, 0xaa6c_78a5, 0x8bb8_4b93, 0x962e_acc9, 0x4b33_a62e, 0xd433_d4a3, 0x4d5a_2da5,
+  0x1de1_aa47,
+];
 
 const WIDE_BYTES = 48;
 
-export class Wyhash {
+/** What selects one hash function. The seed is two unsigned halves. */
+export interface HashSeed {
   readonly seedHigh: number;
   readonly seedLow: number;
+  /** The secrets are derived from the seed, instead of being the published ones. */
+  readonly hasOwnSecrets: boolean;
+}
+
+/** The upper and the lower half of each of the four secrets. */
+function secretsOf({ seedHigh, seedLow, hasOwnSecrets }: HashSeed): readonly number[] {
+  if (!hasOwnSecrets) return PUBLISHED_SECRETS;
+  const hash = new Wyhash(seedHigh, seedLow);
+  return [0, 1, 2, 3].flatMap((number) => {
+    hash.hash(Uint8Array.of(number), 0, 1);
+    return [hash.high, hash.low];
+  });
+}
+
+export class Wyhash implements HashSeed {
+  readonly seedHigh: number;
+  readonly seedLow: number;
+  readonly hasOwnSecrets: boolean;
+  readonly #s0High: number;
+  readonly #s0Low: number;
+  readonly #s1High: number;
+  readonly #s1Low: number;
+  readonly #s2High: number;
+  readonly #s2Low: number;
+  readonly #s3High: number;
+  readonly #s3Low: number;
   // The mixed seed; a running accumulator; the two factors; their product, lowest word first.
   readonly #seedHigh: number;
   readonly #seedLow: number;
@@ -50,10 +74,20 @@ export class Wyhash {
   #p3 = 0;
 
   /** Each seed, given as two 32-bit halves, selects a different hash function. */
-  constructor(seedHigh: number, seedLow: number) {
+  constructor(seedHigh: number, seedLow: number, hasOwnSecrets = false) {
     this.seedHigh = seedHigh;
     this.seedLow = seedLow;
-    this.#multiply(seedHigh ^ S0_HIGH, seedLow ^ S0_LOW, S1_HIGH, S1_LOW);
+    this.hasOwnSecrets = hasOwnSecrets;
+    const secrets = secretsOf(this);
+    this.#s0High = secrets[0]! | 0;
+    this.#s0Low = secrets[1]! | 0;
+    this.#s1High = secrets[2]! | 0;
+    this.#s1Low = secrets[3]! | 0;
+    this.#s2High = secrets[4]! | 0;
+    this.#s2Low = secrets[5]! | 0;
+    this.#s3High = secrets[6]! | 0;
+    this.#s3Low = secrets[7]! | 0;
+    this.#multiply(seedHigh ^ this.#s0High, seedLow ^ this.#s0Low, this.#s1High, this.#s1Low);
     this.#seedHigh = seedHigh ^ this.#p1 ^ this.#p3;
     this.#seedLow = seedLow ^ this.#p0 ^ this.#p2;
   }
@@ -77,17 +111,17 @@ export class Wyhash {
     if (length > 16) this.#readLong(bytes, from, to);
     else this.#readShort(bytes, from, length);
     this.#multiply(
-      this.#aHigh ^ S1_HIGH,
-      this.#aLow ^ S1_LOW,
+      this.#aHigh ^ this.#s1High,
+      this.#aLow ^ this.#s1Low,
       this.#bHigh ^ this.#stateHigh,
       this.#bLow ^ this.#stateLow,
     );
     // Our arrays are shorter than 2^32 bytes, so the upper half of the length is zero.
     this.#multiply(
-      this.#p1 ^ S0_HIGH,
-      this.#p0 ^ S0_LOW ^ length,
-      this.#p3 ^ S1_HIGH,
-      this.#p2 ^ S1_LOW,
+      this.#p1 ^ this.#s0High,
+      this.#p0 ^ this.#s0Low ^ length,
+      this.#p3 ^ this.#s1High,
+      this.#p2 ^ this.#s1Low,
     );
   }
 
@@ -110,7 +144,7 @@ export class Wyhash {
     let at = from;
     if (to - at >= WIDE_BYTES) at = this.#foldWide(bytes, at, to);
     while (to - at > 16) {
-      this.#fold(bytes, at, S1_HIGH, S1_LOW);
+      this.#fold(bytes, at, this.#s1High, this.#s1Low);
       at += 16;
     }
     this.#load(bytes, to - 12, to - 4, -4, -4);
@@ -130,13 +164,13 @@ export class Wyhash {
   /** Three accumulators over 48 bytes a round, joined at the end. Returns where it stopped. */
   #foldWide(bytes: Uint8Array, from: number, to: number): number {
     const end = to - ((to - from) % WIDE_BYTES);
-    this.#foldLane(bytes, from, end, S1_HIGH, S1_LOW);
+    this.#foldLane(bytes, from, end, this.#s1High, this.#s1Low);
     const firstHigh = this.#stateHigh;
     const firstLow = this.#stateLow;
-    this.#foldLane(bytes, from + 16, end, S2_HIGH, S2_LOW);
+    this.#foldLane(bytes, from + 16, end, this.#s2High, this.#s2Low);
     const secondHigh = this.#stateHigh;
     const secondLow = this.#stateLow;
-    this.#foldLane(bytes, from + 32, end, S3_HIGH, S3_LOW);
+    this.#foldLane(bytes, from + 32, end, this.#s3High, this.#s3Low);
     this.#stateHigh ^= firstHigh ^ secondHigh;
     this.#stateLow ^= firstLow ^ secondLow;
     return end;

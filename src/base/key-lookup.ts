@@ -1,3 +1,5 @@
+import type { HashSeed } from './hash.ts';
+
 /**
  * The table as the native key lookup sees it: shard slots, regions, and their addresses from
  * `placeOf`. The layouts are those of core/engine/table/shard.ts and record.ts.
@@ -17,8 +19,7 @@ export interface LookupTable {
 /** A database's table. Its hash is wyhash64 with this seed. */
 export interface ReadTable {
   readonly layout: LookupTable;
-  readonly seedHigh: number;
-  readonly seedLow: number;
+  readonly seed: HashSeed;
 }
 
 /** Lookup results, one row per key. The arrays may be longer than the number of keys. */
@@ -51,8 +52,7 @@ export interface KeyLookup {
     count: number,
     from: Uint32Array,
     to: Uint32Array,
-    seedHigh: number,
-    seedLow: number,
+    seed: HashSeed,
     table: LookupTable,
     found: FoundKeys,
   ): void;

@@ -221,6 +221,8 @@ const FIRST_LEVELS = {
   exactExpire: 9,
   /** A call of a function fails if it changes a number of its library. */
   libraryCounters: 9,
+  /** A cluster that forms at this level has a hash under which chosen names do not collide. A raise does not change the hash. */
+  ownHashSecrets: 9,
 };
 
 /** The first feature level that has each capability. */

@@ -56,15 +56,17 @@ const anySettings: fc.Arbitrary<Settings> = fc
     sessionsMax: fc.integer({ min: 1, max: 1 << 20 }),
     sessionIdleMs: safe(1),
     sessionResultBytesMax: safe(4096),
-    featureLevel: fc.nat(0x7fff),
+    featureLevel: fc.nat(0x3fff),
     scriptBudget: fc.constant(DEFAULT_SETTINGS.scriptBudget),
     readLeases: fc.constant(false),
     awaitsRestore: fc.constant(false),
+    hasOwnSecrets: fc.boolean(),
   })
+  .filter((it) => !it.hasOwnSecrets || it.featureLevel >= 9)
   .map((it) => ({ ...it, named: it.featureLevel < 5 ? NAMED_BEFORE : USUAL_NAMED }));
 const anyChange: fc.Arbitrary<NumberChange> = fc.oneof(
   fc.record({ name: fc.constant<SettingName>('durability'), value: fc.nat(2) }),
-  fc.record({ name: fc.constant<SettingName>('featureLevel'), value: fc.nat(0x7fff) }),
+  fc.record({ name: fc.constant<SettingName>('featureLevel'), value: fc.nat(0x3fff) }),
   fc.record({
     name: fc.constantFrom<SettingName>('quotaBytes', 'sessionIdleMs', 'sessionResultBytesMax'),
     value: safe(4096),
@@ -93,6 +95,14 @@ describe('an encoded formation', () => {
         '0200 0000 00000000 22222222222222222222222222222222',
       ),
     );
+  });
+
+  test("has the hash's own secrets as bit 14 of the level, which only level 9 allows", () => {
+    const own = { ...SETTINGS, featureLevel: 9, hasOwnSecrets: true };
+    expect(toHex(encodeSettings(own).subarray(44, 48))).toBe('09400000');
+    expect(checkSettings({ ...own, featureLevel: 8 })).not.toBeNull();
+    const old = { ...SETTINGS, featureLevel: 8 };
+    expect(changeSettings(old, [{ name: 'featureLevel', value: 9 }]).hasOwnSecrets).toBe(false);
   });
 
   test('round-trips for any settings, at any offset', async () => {

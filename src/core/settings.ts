@@ -24,7 +24,8 @@
  *    there, so it can differ from the default only at feature level 4. The same holds for read
  *    leases, which are the highest bit of the durability's byte.
  * 6. `awaitsRestore` needs level 5 and never changes. It is bit 15 of the level, so that earlier
- *    versions find such data too new, and not damaged (ADR 0035).
+ *    versions find such data too new, and not damaged (ADR 0035). `hasOwnSecrets` is bit 14 in the same way.
+ *    It needs level 9, and a raise does not set it, because stored trees are in the order of the hash.
  * 7. All later settings are stored by named-settings.ts. They come last, so that earlier
  *    versions still find the level in the 64 bytes.
  *
@@ -81,6 +82,7 @@ export const SETTINGS_BYTES = 64;
 const CHANGE_BYTES = 16;
 const READ_LEASES_BIT = 0x80;
 const AWAITS_RESTORE_BIT = 0x8000;
+const OWN_SECRETS_BIT = 0x4000;
 
 /** Weakest first. A durability level is encoded as its index here. */
 export const DURABILITIES = ['unsafe', 'durable', 'strict'] as const satisfies Durability[];
@@ -123,7 +125,8 @@ export const SCRIPT_BUDGET_DEFAULT: number = SETTING_ROWS.scriptBudget.usual;
 const SCRIPT_BUDGET_UNIT = 1_000;
 
 /**
- * Initial values unless a flag overrides them. Formation generates the cluster id and table seed.
+ * Initial values unless a flag overrides them. Formation generates the cluster id and table seed,
+ * and sets `hasOwnSecrets` if its level allows it.
  */
 export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   groupCount: 1,
@@ -136,6 +139,7 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   scriptBudget: SCRIPT_BUDGET_DEFAULT,
   readLeases: false,
   awaitsRestore: false,
+  hasOwnSecrets: false,
   named: USUAL_NAMED,
 };
 
@@ -194,7 +198,10 @@ export function checkSettings(settings: Settings): Failure | null {
     const problem = checkBounds(name, settingValue(settings, name));
     if (problem !== null) return problem;
   }
-  if (settings.featureLevel >= AWAITS_RESTORE_BIT) return badSetting('featureLevel: too high');
+  if (settings.featureLevel >= OWN_SECRETS_BIT) return badSetting('featureLevel: too high');
+  if (settings.hasOwnSecrets && settings.featureLevel < SINCE.ownHashSecrets) {
+    return badSetting(`hasOwnSecrets: it needs feature level ${SINCE.ownHashSecrets}`);
+  }
   if (settings.awaitsRestore && settings.featureLevel < SINCE.awaitedRestore) {
     return badSetting(`awaitsRestore: it needs feature level ${SINCE.awaitedRestore}`);
   }
@@ -303,6 +310,7 @@ export function changeSettings(settings: Settings, changes: readonly SettingChan
     scriptBudget: after('scriptBudget'),
     readLeases: after('readLeases') === 1,
     awaitsRestore: settings.awaitsRestore,
+    hasOwnSecrets: settings.hasOwnSecrets,
     named: changeNamed(named, changes.filter(isNamed)),
   };
 }
@@ -333,7 +341,9 @@ export function encodeSettings(settings: Settings): Uint8Array {
   putU32(bytes, 28, DURABILITIES.indexOf(settings.durability) | leases | (thousands << 8));
   putU64(bytes, 32, settings.quotaBytes);
   putU32(bytes, 40, settings.sessionsMax);
-  putU32(bytes, 44, settings.featureLevel | (settings.awaitsRestore ? AWAITS_RESTORE_BIT : 0));
+  const restore = settings.awaitsRestore ? AWAITS_RESTORE_BIT : 0;
+  const secrets = settings.hasOwnSecrets ? OWN_SECRETS_BIT : 0;
+  putU32(bytes, 44, settings.featureLevel | restore | secrets);
   putU64(bytes, 48, settings.sessionIdleMs);
   putU64(bytes, 56, settings.sessionResultBytesMax);
   return bytes;
@@ -348,7 +358,7 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
   if (!isSafeU64(bytes, at + 32) || !isSafeU64(bytes, at + 48) || !isSafeU64(bytes, at + 56)) {
     return null;
   }
-  const featureLevel = getU32(bytes, at + 44) & ~AWAITS_RESTORE_BIT;
+  const featureLevel = getU32(bytes, at + 44) & ~(AWAITS_RESTORE_BIT | OWN_SECRETS_BIT);
   const settings: Settings = {
     clusterId: toHex(bytes.subarray(at, at + 16)) as ClusterId,
     groupCount: getU32(bytes, at + 24),
@@ -362,6 +372,7 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
     scriptBudget: scriptBudget === 0 ? SCRIPT_BUDGET_DEFAULT : scriptBudget,
     readLeases: (bytes[at + 28]! & READ_LEASES_BIT) !== 0,
     awaitsRestore: (getU32(bytes, at + 44) & AWAITS_RESTORE_BIT) !== 0,
+    hasOwnSecrets: (getU32(bytes, at + 44) & OWN_SECRETS_BIT) !== 0,
     named: featureLevel < SINCE.namedSettings ? NAMED_BEFORE : USUAL_NAMED,
   };
   return checkSettings(settings) === null ? settings : null;

@@ -54,6 +54,8 @@ export interface Settings {
   readonly quotaBytes: number;
   /** Seeds the table's hash, so that clients cannot force collisions. 64 bits as 16 hex digits. */
   readonly tableSeed: string;
+  /** That hash derives its secrets from the seed (base/hash.ts). Only a cluster that formed at level 9 or later has this. */
+  readonly hasOwnSecrets: boolean;
   readonly sessionsMax: number;
   /** A session unused for this long, in log time, ends. */
   readonly sessionIdleMs: number;

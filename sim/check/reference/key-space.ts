@@ -3,6 +3,7 @@ import { crc32c } from '../../../src/base/crc32c.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { Element, Sum } from '../../../src/core/engine/digest.ts';
+import type { HashSettings } from '../../../src/core/engine/table/key-hash.ts';
 import { bytesOf } from './commands.ts';
 
 // Repeated here on purpose: a change to the real store's constants must fail the comparison.
@@ -98,9 +99,9 @@ export class KeySpace {
   /** Every scan sorts all keys by their hashes. */
   readonly #hashes = new Map<string, bigint>();
 
-  constructor(seed: string) {
+  constructor({ tableSeed: seed, hasOwnSecrets }: HashSettings) {
     const high = Number.parseInt(seed.slice(0, 8), 16);
-    this.#hash = new Wyhash(high, Number.parseInt(seed.slice(8), 16));
+    this.#hash = new Wyhash(high, Number.parseInt(seed.slice(8), 16), hasOwnSecrets);
   }
 
   get databases(): readonly ReadonlyMap<string, StoredKey>[] {

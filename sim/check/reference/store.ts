@@ -81,7 +81,7 @@ export class ReferenceStore {
   readonly #expiredPerEntryMax: number;
 
   constructor(settings: Settings, group: number, expiredPerEntryMax: number) {
-    this.keys = new KeySpace(settings.tableSeed);
+    this.keys = new KeySpace(settings);
     this.keys.setLevel(settings.featureLevel);
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);

@@ -3,15 +3,15 @@
  * none.
  */
 import { asciiBytes } from '../../../src/base/text.ts';
-import { tableHash } from '../../../src/core/engine/table/key-hash.ts';
+import { type HashSettings, tableHash } from '../../../src/core/engine/table/key-hash.ts';
 import { SHARDS, shardOf } from '../../../src/core/engine/table/shard.ts';
 
 /** Selects four shards. */
 const SHARDS_APART = SHARDS / 4;
 
-/** Returns `count` keys, which depend only on the table's seed. */
-export function collidingKeys(tableSeed: string, count: number): Uint8Array[] {
-  const hash = tableHash(tableSeed);
+/** Returns `count` keys, which depend only on the table's hash. */
+export function collidingKeys(settings: HashSettings, count: number): Uint8Array[] {
+  const hash = tableHash(settings);
   const keys: Uint8Array[] = [];
   for (let at = 0; keys.length < count; at++) {
     const key = asciiBytes(`n${at}`);

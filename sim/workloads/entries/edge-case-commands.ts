@@ -136,8 +136,7 @@ export class EdgeCaseCommands {
   #bulkWrite({ store: { settings } }: Group, wall: number): Uint8Array[] {
     const stream = this.#stream;
     const end = this.#bulkWritesLeft % 2 === 0 ? wall + stream.between(500, 8_000) : null;
-    const close =
-      end === null || settings === null ? null : collidingKeys(settings.tableSeed, BULK_SIZE);
+    const close = end === null || settings === null ? null : collidingKeys(settings, BULK_SIZE);
     const steps = Array.from({ length: BULK_SIZE }, (_, at) => {
       const key = close?.[at] ?? asciiBytes(`m${stream.below(BULK_KEYS)}`);
       const value = asciiBytes('v'.repeat(stream.below(20)));

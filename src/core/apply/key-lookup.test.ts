@@ -15,8 +15,8 @@ const KEYS = Array.from({ length: 700 }, (_, at) => `key ${at}`);
 class TestKeyLookup implements KeyLookup {
   found = 0;
 
-  find: KeyLookup['find'] = (bytes, count, from, to, seedHigh, seedLow, table, found) => {
-    const hash = new Wyhash(seedHigh, seedLow);
+  find: KeyLookup['find'] = (bytes, count, from, to, seed, table, found) => {
+    const hash = new Wyhash(seed.seedHigh, seed.seedLow, seed.hasOwnSecrets);
     this.found += count;
     for (let row = 0; row < count; row++) {
       hash.hash(bytes, from[row]!, to[row]!);

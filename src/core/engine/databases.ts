@@ -18,7 +18,7 @@ export const hasLeaseClock = ({ settings }: StoreState): boolean =>
   settings !== null && settings.featureLevel >= SINCE.leaseClock;
 
 export function newTable({ slab, settings, leaseClock }: StoreState, database: number): Table {
-  const table = new Table(slab, hashOfTable(database, settings!.tableSeed), leaseClock, database);
+  const table = new Table(slab, hashOfTable(database, settings!), leaseClock, database);
   table.setLevel(settings!.featureLevel);
   return table;
 }

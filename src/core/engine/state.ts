@@ -301,7 +301,7 @@ interface DurableBatch {
 const WAIT_WORK = 32 * 1024;
 
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
-const NO_SEED = '0000000000000000';
+const NO_SEED = { tableSeed: '0000000000000000', hasOwnSecrets: false };
 
 export function newStoreState(config: EngineConfig, budget: Budget): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);

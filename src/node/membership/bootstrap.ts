@@ -153,7 +153,8 @@ function writeFormation(
   const levels = voters.map((member) => levelKnownBy(node, member) ?? SERVED_LEVEL_MIN);
   const asked = node.config.settings;
   const featureLevel = Math.min(asked.featureLevel, ...levels);
-  const settings = { ...asked, clusterId, tableSeed, featureLevel };
+  const hasOwnSecrets = featureLevel >= SINCE.ownHashSecrets;
+  const settings = { ...asked, clusterId, tableSeed, hasOwnSecrets, featureLevel };
   if (node.config.takesQuotaFromDisks && featureLevel >= SINCE.memoryLimits) {
     const offers = voters.flatMap(({ id }) => node.space.offeredBytes.get(id) ?? []);
     const freeBytes = Math.min(node.ports.disk.freeBytes(), ...offers);

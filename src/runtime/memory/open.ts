@@ -18,14 +18,15 @@ export function openMemory(addon: Addon | null): MemoryPort {
       return new Uint8Array(region);
     },
     keyLookup: {
-      find: (bytes, count, from, to, seedHigh, seedLow, table, found) =>
+      find: (bytes, count, from, to, seed, table, found) =>
         addon.findKeys(
           bytes,
           count,
           from,
           to,
-          seedHigh,
-          seedLow,
+          seed.seedHigh,
+          seed.seedLow,
+          Number(seed.hasOwnSecrets),
           table.slotPlaces,
           table.capacities,
           table.lengths,

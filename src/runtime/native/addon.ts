@@ -3,7 +3,7 @@
  * trusts them, and aborts the process on a wrong type.
  */
 
-import type { FoundKeys, KeyLookup, LookupTable } from '../../base/key-lookup.ts';
+import type { KeyLookup } from '../../base/key-lookup.ts';
 import type { BitKernels } from '../../core/features/strings/kernels.ts';
 import type { NetBinding } from './net-binding.ts';
 import type { NativeTlsSettings } from './tls.ts';
@@ -29,14 +29,17 @@ export interface LoadAccess {
 
 /** The arguments of the key lookup's `find` that describe the keys. */
 type SoughtKeys =
-  Parameters<KeyLookup['find']> extends [...infer Keys, LookupTable, FoundKeys] ? Keys : never;
+  Parameters<KeyLookup['checksum']> extends [...infer Keys, Uint32Array] ? Keys : never;
+
+/** A HashSeed as flat arguments. The last is 0 or 1. */
+type Seed = [seedHigh: number, seedLow: number, hasOwnSecrets: number];
 
 export interface Addon extends BitKernels {
   readonly version: number;
   /** Of bytes [from, to). */
   crc32c(bytes: Uint8Array, from: number, to: number, seed: number): number;
   /** Writes the hash, little-endian, into the eight bytes of `into`. */
-  wyhash(bytes: Uint8Array, seedHigh: number, seedLow: number, into: Uint8Array): void;
+  wyhash(...args: [bytes: Uint8Array, ...seed: Seed, into: Uint8Array]): void;
   readonly checksum: KeyLookup['checksum'];
   /** The address of `memory`. It is valid as long as the array lives. */
   placeOf(memory: Uint8Array | Uint32Array | Float64Array): number;
@@ -44,6 +47,7 @@ export interface Addon extends BitKernels {
   findKeys(
     ...args: [
       ...keys: SoughtKeys,
+      ...seed: Seed,
       slotPlaces: Float64Array,
       capacities: Float64Array,
       lengths: Float64Array,

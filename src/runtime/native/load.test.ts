@@ -54,12 +54,12 @@ describe.skipIf(addon === null)(`the addon (skipped without it: ${reason})`, () 
     expect(resultsOf(addon!)).toEqual(resultsOf(PLAIN_KERNELS));
   });
 
-  test('its hash is the same as ours', () => {
-    const ours = new Wyhash(0x1234_5678, 0x9abc_def0);
+  test.each([false, true])('its hash is the same as ours, with own secrets: %s', (isOwn) => {
+    const ours = new Wyhash(0x1234_5678, 0x9abc_def0, isOwn);
     const into = new Uint8Array(8);
     const view = new DataView(into.buffer);
     for (let length = 0; length <= 200; length++) {
-      addon!.wyhash(bytes.subarray(0, length), 0x1234_5678, 0x9abc_def0, into);
+      addon!.wyhash(bytes.subarray(0, length), 0x1234_5678, 0x9abc_def0, Number(isOwn), into);
       ours.hash(bytes, 0, length);
       expect([view.getUint32(4, true), view.getUint32(0, true)]).toEqual([ours.high, ours.low]);
     }

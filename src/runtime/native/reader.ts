@@ -38,7 +38,7 @@ const NUMBER = {
   APPLIED: 7,
   TABLES: 8,
 } as const;
-const TABLE_NUMBERS = 7;
+const TABLE_NUMBERS = 8;
 /** The found keys follow the tables, as 32-bit words. */
 const FOUND_AT = NUMBER.TABLES + DATABASES * TABLE_NUMBERS;
 const FOUND = { IS_WANTED: 0, COUNT: 1, RING: 2 } as const;
@@ -231,7 +231,8 @@ export class NativeReader implements ReaderPort {
     const { slotPlaces, capacities, lengths, regionPlaces, unitShift } = table.layout;
     const arrays = [slotPlaces, capacities, lengths, regionPlaces];
     const places = arrays.map((array) => this.#options.placeOf(array));
-    this.#numbers.set([...places, unitShift, table.seedHigh, table.seedLow], at);
+    const { seedHigh, seedLow, hasOwnSecrets } = table.seed;
+    this.#numbers.set([...places, unitShift, seedHigh, seedLow, Number(hasOwnSecrets)], at);
   }
 }
 

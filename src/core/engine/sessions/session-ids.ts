@@ -30,7 +30,7 @@ function hashId({ config, settings, appliedTerm, logTime, revision }: StoreState
   putU64(bytes, 8, appliedTerm);
   putU64(bytes, 16, logTime);
   putU64(bytes, 24, revision);
-  const hash = tableHash(settings!.tableSeed);
+  const hash = tableHash(settings!);
   hash.hash(bytes, 0, bytes.length);
   return (hash.high & HIGH_BITS) * TWO_32 + hash.low;
 }

@@ -218,7 +218,7 @@ export class SnapshotReader {
       );
       for (const [database, keys] of [...head.databaseKeys, pages, head.etcdRecords].entries()) {
         if (database > 0 && keys <= 0) continue;
-        const hash = hashOfTable(database, head.settings.tableSeed);
+        const hash = hashOfTable(database, head.settings);
         const table = new Table(this.#options.slab, hash, this.#options.leaseClock, database);
         table.setLevel(head.settings.featureLevel);
         table.reserve(keys);

@@ -2,7 +2,7 @@
 import { assert } from '../../../base/assert.ts';
 import { fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
 import { Wyhash } from '../../../base/hash.ts';
-import { PAGES } from '../../types.ts';
+import { PAGES, type Settings } from '../../types.ts';
 
 /** The table's hash function. Tests replace it to force collisions. */
 export interface KeyHash {
@@ -11,11 +11,14 @@ export interface KeyHash {
   hash(bytes: Uint8Array, from: number, to: number): void;
 }
 
-/** The hash function for a table seed of 16 hex digits, most significant first. */
-export function tableHash(seed: string): KeyHash {
-  const bytes = fromHex(seed);
+/** The settings that fix a cluster's hash function when it forms. */
+export type HashSettings = Pick<Settings, 'tableSeed' | 'hasOwnSecrets'>;
+
+/** The hash of keys, and of the fields and members of collections. */
+export function tableHash({ tableSeed, hasOwnSecrets }: HashSettings): KeyHash {
+  const bytes = fromHex(tableSeed);
   assert(bytes.length === 8, 'internal', 'table seed is not 64 bits');
-  return new Wyhash(getU32BE(bytes, 0), getU32BE(bytes, 4));
+  return new Wyhash(getU32BE(bytes, 0), getU32BE(bytes, 4), hasOwnSecrets);
 }
 
 /** Ids come from a counter, so one multiplication spreads them evenly. No two share a hash. */
@@ -36,5 +39,5 @@ export class PageHash implements KeyHash {
   }
 }
 
-export const hashOfTable = (database: number, seed: string): KeyHash =>
-  database === PAGES ? new PageHash() : tableHash(seed);
+export const hashOfTable = (database: number, settings: HashSettings): KeyHash =>
+  database === PAGES ? new PageHash() : tableHash(settings);

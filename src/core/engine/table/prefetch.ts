@@ -29,7 +29,7 @@ export function prefetchKeys(table: Table, bytes: Uint8Array, isStoring: boolean
 
 function findNatively({ ahead, map }: Table, bytes: Uint8Array, lookup: KeyLookup, hash: Wyhash) {
   map.refresh(lookup);
-  lookup.find(bytes, ahead.count, ahead.from, ahead.to, hash.seedHigh, hash.seedLow, map, ahead);
+  lookup.find(bytes, ahead.count, ahead.from, ahead.to, hash, map, ahead);
   ahead.hasNativeResults = true;
 }
 

@@ -1,6 +1,6 @@
 /** Robin Hood order, probe sequences and iteration, with normal and adversarial hashes. */
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { crc32c } from '../../../base/crc32c.ts';
 import { checkWholeStore } from '../../apply/check.ts';
 import { bytesOf, Replica, textOf } from '../../apply/testing/fixture.ts';
@@ -87,7 +87,7 @@ class Tabled {
 }
 
 const HASHES: readonly [string, () => KeyHash][] = [
-  ['wyhash', () => tableHash('00000000000000ff')],
+  ['wyhash', () => tableHash({ tableSeed: '00000000000000ff', hasOwnSecrets: true })],
   ['a chosen hash with full collisions', () => new AimedHash()],
 ];
 
@@ -117,8 +117,35 @@ test.each(HASHES)('with %s a table matches a set, ordered by hash and key', asyn
   );
 });
 
+/** Under the published secrets, the hash ignores the eight bytes after these. */
+const SECRET = '\xc9\xac\x2e\x96\x93\x4b\xb8\x8b';
+const chosenName = (number: number): string => `${SECRET}${10_000_000 + number}the same ending.`;
+
+test('an older cluster finds a key among thousands with its hash in a few steps', () => {
+  const hash = tableHash({ tableSeed: '0123456789abcdef', hasOwnSecrets: false });
+  const tabled = new Tabled(hash);
+  for (let n = 0; n < 4096; n += 2) tabled.put(chosenName((n * 2731) % 4096), n);
+  expect(tabled.table.shards.filter(({ count }) => count > 0)).toHaveLength(1);
+  expect(tabled.walked()).toEqual(Array.from({ length: 2048 }, (_, n) => chosenName(2 * n)));
+  const hashing = vi.spyOn(hash, 'hash');
+  for (let n = 0; n < 4096; n += 41) {
+    hashing.mockClear();
+    expect(tabled.has(chosenName(n))).toBe(n % 2 === 0);
+    expect(hashing.mock.calls.length).toBeLessThan(16);
+  }
+});
+
+test('a test for a key does not depend on the key that was located last', () => {
+  const tabled = new Tabled(new AimedHash());
+  const [early, late] = ['\x00', '\x08'];
+  for (const key of [`${early}a`, `${late}a`, `${late}b`]) tabled.put(key, 1);
+  tabled.has(`${early}a`);
+  expect(tabled.table.contains(bytesOf(`${late}b`))).toBe(true);
+  expect(tabled.table.hashLow).toBe(0);
+});
+
 test('iteration from any hash starts at the first record not below it', () => {
-  const tabled = new Tabled(tableHash('1111111111111111'));
+  const tabled = new Tabled(tableHash({ tableSeed: '1111111111111111', hasOwnSecrets: false }));
   for (let n = 0; n < 500; n++) tabled.put(`k${n}`, n);
   const all = tabled.walked();
   for (let n = 0; n < 500; n += 7) {

@@ -39,6 +39,7 @@ import {
   recordKeyAt,
   recordKeyBytes,
 } from './record.ts';
+import { hasKey, keyOf } from './record-keys.ts';
 import { RecordShare } from './record-share.ts';
 import { SHARD_SHIFT, SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
 import { HUGE_BYTES, type Slab } from './slab.ts';
@@ -164,9 +165,8 @@ export class Table {
 
   /** For the reader (ports/reader.ts). It is valid until the table changes. */
   forReader(): ReadTable {
-    const { seedHigh, seedLow } = this.#hash as Wyhash;
     this.map.refreshPlaces(this.slab.blocks.keyLookup);
-    this.#forReader ??= { layout: this.map, seedHigh, seedLow };
+    this.#forReader ??= { layout: this.map, seed: this.#hash as Wyhash };
     return this.#forReader;
   }
 
@@ -186,11 +186,13 @@ export class Table {
 
   /** Whether the key has a record, which may have expired. The last `locate` stays valid. */
   contains(key: Uint8Array): boolean {
-    const { hashHigh, slot, address } = this;
+    const { hashHigh, hashLow, slot, address } = this;
     this.#hash.hash(key, 0, key.length);
     this.hashHigh = this.#hash.high;
+    this.hashLow = this.#hash.low;
     const isFound = this.#find(key, 0, key.length);
     this.hashHigh = hashHigh;
+    this.hashLow = hashLow;
     this.slot = slot;
     this.address = address;
     return isFound;
@@ -234,17 +236,28 @@ export class Table {
     const slots = shard.slots;
     let at = 2 * shard.home(high);
     while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
-    for (; at < slots.length && slots[at + 1] !== 0 && slots[at] === high; at += 2) {
-      if (this.#hasKey(slots[at + 1]!, bytes, from, to)) {
-        this.slot = at >>> 1;
-        this.address = slots[at + 1]!;
-        return true;
-      }
-      if (this.#sortsAfterKey(slots[at + 1]!, bytes, from, to)) break;
-    }
     this.slot = at >>> 1;
     this.address = 0;
-    return false;
+    if (at >= slots.length || slots[at + 1] === 0 || slots[at] !== high) return false;
+    if (!hasKey(this.slab, slots[at + 1]!, bytes, from, to)) {
+      return this.#bisect(slots, bytes.subarray(from, to));
+    }
+    this.address = slots[at + 1]!;
+    return true;
+  }
+
+  /** Goes on from `slot`, whose record has the key's upper half of the hash. Chosen names can make thousands have it. */
+  #bisect(slots: Uint32Array, key: Uint8Array): boolean {
+    for (let end = slots.length >>> 1; this.slot < end;) {
+      const middle = (this.slot + end) >>> 1;
+      const address = slots[2 * middle + 1]!;
+      const isTie = address !== 0 && slots[2 * middle] === this.hashHigh;
+      const order = isTie ? this.#compareWithKey(address, key) : 1;
+      if (order === 0) this.address = address;
+      if (order < 0) this.slot = middle + 1;
+      else end = middle;
+    }
+    return this.address !== 0;
   }
 
   /** Locates the record at `address`, which must be in this table. */
@@ -538,30 +551,10 @@ export class Table {
     this.expiredFields += sign * this.#share.expiredFields;
   }
 
-  #hasKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {
-    const region = this.slab.bytesAt(address);
-    const at = this.slab.offsetAt(address);
-    if (recordKeyBytes(region, at) !== to - from) return false;
-    let keyAt = recordKeyAt(region, at);
-    let source = from;
-    // Compare four bytes per iteration. A key that gets this far almost always matches.
-    for (; source + 4 <= to; source += 4, keyAt += 4) {
-      const difference =
-        (region[keyAt]! ^ bytes[source]!) |
-        (region[keyAt + 1]! ^ bytes[source + 1]!) |
-        (region[keyAt + 2]! ^ bytes[source + 2]!) |
-        (region[keyAt + 3]! ^ bytes[source + 3]!);
-      if (difference !== 0) return false;
-    }
-    for (; source < to; source++) if (region[keyAt++] !== bytes[source]) return false;
-    return true;
-  }
-
-  /** Whether a record with the same upper hash half sorts after the key. Rarely called. */
-  #sortsAfterKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {
+  /** The order of a record and the key that is sought, which have the same upper half of the hash. */
+  #compareWithKey(address: number, key: Uint8Array): number {
     this.#hashOf(address);
-    if (this.#hash.low !== this.hashLow) return this.#hash.low > this.hashLow;
-    return compareBytes(this.#keyOf(address), bytes.subarray(from, to)) > 0;
+    return this.#hash.low - this.hashLow || compareBytes(keyOf(this.slab, address), key);
   }
 
   #compareRecords(left: number, right: number): number {
@@ -571,7 +564,7 @@ export class Table {
     this.#hashOf(right);
     if (high !== this.#hash.high) return high - this.#hash.high;
     if (low !== this.#hash.low) return low - this.#hash.low;
-    return compareBytes(this.#keyOf(left), this.#keyOf(right));
+    return compareBytes(keyOf(this.slab, left), keyOf(this.slab, right));
   }
 
   #hashOf(address: number): void {
@@ -579,12 +572,5 @@ export class Table {
     const at = this.slab.offsetAt(address);
     const keyAt = recordKeyAt(bytes, at);
     this.#hash.hash(bytes, keyAt, keyAt + recordKeyBytes(bytes, at));
-  }
-
-  #keyOf(address: number): Uint8Array {
-    const bytes = this.slab.bytesAt(address);
-    const at = this.slab.offsetAt(address);
-    const keyAt = recordKeyAt(bytes, at);
-    return bytes.subarray(keyAt, keyAt + recordKeyBytes(bytes, at));
   }
 }

@@ -5,7 +5,7 @@
  * hashes also stay the same when FT.ALTER adds an attribute that the document lacks.
  *
  * A collision would leave the index out of date. So a hash is the start of a chain of SHA-1 digests that
- * begins with the table's secret seed. The table's own hash would not do: some inputs collide under any seed.
+ * begins with the table's secret seed. The table's own hash would not do: in older clusters, some inputs collide under any seed.
  */
 import { fromHex, putU32 } from '../../../../base/bytes.ts';
 import { copyBytes } from '../../../../base/copy.ts';

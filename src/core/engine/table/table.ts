@@ -209,7 +209,7 @@ export class Table {
   #hasValidLookup(row: number): boolean {
     const { ahead } = this;
     if (!ahead.hasNativeResults || ahead.slot[row] === NO_SLOT) return false;
-    return this.map.isUnshifted(shardOf(ahead.high[row]!));
+    return this.map.isUnshifted(shardOf(ahead.high[row]! | 0));
   }
 
   /** Uses the prefetched slot. Reads the address again, because the record may have moved. */
@@ -217,7 +217,7 @@ export class Table {
     this.slot = this.ahead.slot[row]!;
     this.address = 0;
     if (this.ahead.address[row] === 0) return false;
-    this.address = this.shards[shardOf(this.hashHigh)]!.slots[2 * this.slot + 1]!;
+    this.address = this.shards[shardOf(this.hashHigh | 0)]!.slots[2 * this.slot + 1]!;
     return true;
   }
 
@@ -232,9 +232,10 @@ export class Table {
   /** Finds the key whose hash is in `hashHigh` and `hashLow`. */
   #find(bytes: Uint8Array, from: number, to: number): boolean {
     const high = this.hashHigh;
-    const shard = this.shards[shardOf(high)]!;
+    // An unsigned argument would be boxed wherever V8 does not inline the call.
+    const shard = this.shards[shardOf(high | 0)]!;
     const slots = shard.slots;
-    let at = 2 * shard.home(high);
+    let at = 2 * shard.home(high | 0);
     while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
     this.slot = at >>> 1;
     this.address = 0;

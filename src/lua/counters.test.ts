@@ -11,6 +11,8 @@ const outcomeOf = (before: string, body: string): number =>
   evaluate(library(before, body), { functionName: 'f' }).outcome;
 
 const GROW = "for n = 1, 99 do t['k' .. n] = n t[n + 0.25] = n end collectgarbage()";
+/** All keys have the same place in a table of 64 nodes. */
+const COLLIDING = 'local t = {} for k = 1, 60 do t[2^52 + 63 * k] = k end';
 
 test.each([
   ['local n = 0', 'n = n + 1'],
@@ -31,6 +33,8 @@ test.each([
   ['local t = {0}', 't[1] = 1'],
   ['local t = {[0] = 0, [-7.5] = 0}', 't[-7.5] = 1'],
   ['local t = {n = 0}', `${GROW} t.n = 1`],
+  [COLLIDING, 't[2^52 + 63 * 9] = 0'],
+  [COLLIDING, `${GROW} t[2^52 + 63 * 9] = 0`],
 ])('after `%s`, a call of `%s` fails', (before, body) => {
   expect(outcomeOf(before, body)).toBe(COUNTED);
 });
@@ -44,6 +48,8 @@ test.each([
   ['local isReady = false', 'isReady = true'],
   ['local t = {}', 't.n = 1 t[1] = 2'],
   ['local t = {n = 1, 1, 2, [0] = 3, [-7.5] = 4, [2^40] = 5}', GROW],
+  [COLLIDING, 'return 1'],
+  [COLLIDING, GROW],
   ['local t = {n = 1}', 't = {n = 1} collectgarbage()'],
   [
     'local n = 1 local get get = function() get = function() return 2 end return n end',

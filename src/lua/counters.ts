@@ -25,6 +25,8 @@ interface Step {
   readonly keyType: number;
   /** That number, or the address of that string. */
   readonly key: number;
+  /** The node of its table that held it after loading, counted from 0. It mostly stays there. */
+  readonly slot: number;
   /** Its TYPE after loading, and its number or its address then. */
   readonly type: number;
   readonly value: number;
@@ -44,9 +46,8 @@ export class Counters {
     this.#lua = lua;
     this.#words = lua.machine.words;
     this.#doubles = lua.machine.doubles;
-    this.#steps = callbacks.map((value) => {
-      return { owner: null, keyType: TYPE.NIL, key: 0, type: TYPE.FUNCTION, value, object: value };
-    });
+    const root = { owner: null, keyType: TYPE.NIL, key: 0, slot: 0, type: TYPE.FUNCTION };
+    this.#steps = callbacks.map((value) => ({ ...root, value, object: value }));
     const seen = new Set<number>();
     let valuesLeft = TABLE_VALUES_MAX;
     // The list grows during the loop, so the nearest values come first.
@@ -75,7 +76,7 @@ export class Counters {
       if (owner === null) continue;
       step.object = NOWHERE;
       if (owner.object === NOWHERE) continue;
-      const at = this.#find(owner, step.keyType, step.key);
+      const at = this.#find(owner, step.keyType, step.key, step.slot);
       const found = at !== NOWHERE && this.#typeAt(at) === type ? this.#valueAt(at) : null;
       // A function that the call has replaced has other variables.
       if (type === TYPE.FUNCTION) step.object = found === value ? value : NOWHERE;
@@ -97,12 +98,12 @@ export class Counters {
     return this.#typeAt(at) === TYPE.NUMBER ? this.#doubles[at >> 3]! : this.#word(at);
   }
 
-  #add(owner: Step, keyType: number, key: number, at: number): void {
+  #add(owner: Step, keyType: number, key: number, at: number, slot = 0): void {
     const type = this.#typeAt(at);
     if (type !== TYPE.NUMBER && type !== TYPE.TABLE && type !== TYPE.FUNCTION) return;
     const value = this.#valueAt(at);
     const object = type === TYPE.NUMBER ? NOWHERE : value;
-    this.#steps.push({ owner, keyType, key, type, value, object });
+    this.#steps.push({ owner, keyType, key, slot, type, value, object });
   }
 
   /** Functions share the variables that they have captured, and each variable needs only one path. */
@@ -124,7 +125,7 @@ export class Counters {
       const node = this.#word(object + FIELD.TABLE_NODES) + n * NODE_BYTES;
       const keyType = this.#typeAt(node + FIELD.NODE_KEY);
       if (keyType !== TYPE.STRING && keyType !== TYPE.NUMBER) continue;
-      this.#add(table, keyType, this.#valueAt(node + FIELD.NODE_KEY), node);
+      this.#add(table, keyType, this.#valueAt(node + FIELD.NODE_KEY), node, n);
     }
     for (let key = 1; key <= this.#word(object + FIELD.TABLE_ITEM_COUNT) && hasRoom(); key++) {
       this.#add(table, TYPE.NUMBER, key, this.#find(table, TYPE.NUMBER, key));
@@ -145,21 +146,28 @@ export class Counters {
   }
 
   /** The address of the value with that key, or NOWHERE. It searches a table as `luaH_get` does. */
-  #find({ type, object }: Step, keyType: number, key: number): number {
+  #find({ type, object }: Step, keyType: number, key: number, slot = 0): number {
     if (type === TYPE.FUNCTION) return this.#variable(object, key);
     const isIndex = keyType === TYPE.NUMBER && Number.isInteger(key) && key >= 1;
     if (isIndex && key <= this.#word(object + FIELD.TABLE_ITEM_COUNT)) {
       return this.#word(object + FIELD.TABLE_ITEMS) + (key - 1) * VALUE_BYTES;
     }
     const mask = this.#nodeCount(object) - 1;
+    const nodes = this.#word(object + FIELD.TABLE_NODES);
+    // The search uses no fuel, and keys that collide would make it long.
+    const before = nodes + (slot & mask) * NODE_BYTES;
+    if (this.#hasKey(before, keyType, key)) return before;
     const isName = keyType === TYPE.STRING;
     const place = isName ? this.#word(key + FIELD.STRING_HASH) & mask : hashOf(key) % (mask | 1);
-    let node = this.#word(object + FIELD.TABLE_NODES) + place * NODE_BYTES;
-    for (; node !== NOWHERE; node = this.#word(node + FIELD.NODE_NEXT)) {
-      const at = node + FIELD.NODE_KEY;
-      if (this.#typeAt(at) === keyType && this.#valueAt(at) === key) break;
-    }
+    let node = nodes + place * NODE_BYTES;
+    while (node !== NOWHERE && !this.#hasKey(node, keyType, key))
+      node = this.#word(node + FIELD.NODE_NEXT);
     return node;
+  }
+
+  #hasKey(node: number, keyType: number, key: number): boolean {
+    const at = node + FIELD.NODE_KEY;
+    return this.#typeAt(at) === keyType && this.#valueAt(at) === key;
   }
 }
 

@@ -6,7 +6,7 @@ import "slices"
 const rejectionsMin = 3
 
 var (
-	rejectionsByNodes = []string{"AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED", "TLS_FAILED", "FEATURE_LEVEL_TOO_LOW", "WATCH_DISABLED"}
+	rejectionsByNodes = []string{"AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED", "TLS_FAILED", "FEATURE_LEVEL_TOO_LOW", "WATCH_DISABLED", "PROTECTED_MODE"}
 	rejectionsByFiles = []string{"BAD_CERTIFICATE", "BAD_ARGUMENT"}
 )
 

@@ -22,7 +22,7 @@ var (
 	errSilent  = errors.New("no reply in time")
 	respCodes  = map[string]string{
 		"^NOAUTH": "AUTH_REQUIRED", "^WRONGPASS": "AUTH_FAILED", "^NOPERM": "FORBIDDEN",
-		`^TLS_REQUIRED`: "TLS_REQUIRED", `^TLS_FAILED`: "TLS_FAILED",
+		`^TLS_REQUIRED`: "TLS_REQUIRED", `^TLS_FAILED`: "TLS_FAILED", "^DENIED": "PROTECTED_MODE",
 		"FEATURE_LEVEL_TOO_LOW|^ERR unknown command": "FEATURE_LEVEL_TOO_LOW",
 	}
 )

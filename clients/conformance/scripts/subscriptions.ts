@@ -90,6 +90,7 @@ export const SUBSCRIPTIONS: Script[] = [
       for (const [command, error, code, tries] of [
         ['PING', 'TLS_REQUIRED No.', 'TLS_REQUIRED', 3],
         ['HELLO', 'WRONGPASS No.', 'AUTH_FAILED', 3],
+        ['HELLO', 'DENIED No.', 'PROTECTED_MODE', 3],
         ['SUBSCRIBE', "ERR unknown command 'SUBSCRIBE'", 'FEATURE_LEVEL_TOO_LOW', 3],
         ['SUBSCRIBE', 'NOPERM No.', 'FORBIDDEN', 1],
       ] as const) {

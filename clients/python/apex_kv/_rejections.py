@@ -7,7 +7,7 @@ from ._errors import ApexError
 
 _BY_NODES = {
     *("AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED", "TLS_FAILED"),
-    *("FEATURE_LEVEL_TOO_LOW", "WATCH_DISABLED"),
+    *("FEATURE_LEVEL_TOO_LOW", "WATCH_DISABLED", "PROTECTED_MODE"),
 }
 _BY_FILES = {"BAD_CERTIFICATE", "BAD_ARGUMENT"}
 # One address may stand for several nodes.

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 
 use crate::Error;
 
-const BY_NODES: [&str; 6] = [
+const BY_NODES: [&str; 7] = [
     "AUTH_REQUIRED",
     "AUTH_FAILED",
     "TLS_REQUIRED",
     "TLS_FAILED",
     "FEATURE_LEVEL_TOO_LOW",
     "WATCH_DISABLED",
+    "PROTECTED_MODE",
 ];
 const BY_FILES: [&str; 2] = ["BAD_CERTIFICATE", "BAD_ARGUMENT"];
 /// One address may stand for several nodes.

@@ -66,6 +66,7 @@ pub fn refusal(text: &[u8]) -> Error {
         Some("NOAUTH") => "AUTH_REQUIRED",
         Some("WRONGPASS") => "AUTH_FAILED",
         Some("NOPERM") => "FORBIDDEN",
+        Some("DENIED") => "PROTECTED_MODE",
         Some("TLS_REQUIRED") => "TLS_REQUIRED",
         Some("TLS_FAILED") => "TLS_FAILED",
         _ if text.contains("FEATURE_LEVEL_TOO_LOW") || text.starts_with("ERR unknown command") => {

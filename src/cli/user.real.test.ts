@@ -83,6 +83,9 @@ test('single commands are given, taken and listed', async () => {
   expect(await ask(null, 'ACL', 'DRYRUN', 'web', 'HLEN', 'h')).toContain("the 'hlen' command");
   expect(await kv('grant web --command flushal')).toContain('Expected a command');
   await kv('remove web');
+  await kv('add web --no-password --command get');
+  expect(await kv('grant web --read a:')).toMatch(/has the commands .*\+get.*; add others with/);
+  await kv('remove web');
 });
 
 test('a password file that ends in spaces sets no password, and is pointed out when it is used', async () => {

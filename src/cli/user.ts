@@ -23,7 +23,13 @@ import {
   withExceptions,
   withGrants,
 } from './user/grants.ts';
-import { type Accounts, accountsText, readAccounts, remainsText } from './user/listing.ts';
+import {
+  type Accounts,
+  accountsText,
+  limitsText,
+  readAccounts,
+  remainsText,
+} from './user/listing.ts';
 import { localLogin, newPassword, type PasswordFlags, withNewPassword } from './user/secrets.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -133,9 +139,11 @@ function needRights(flags: Flags): void {
   if (!namesRights(flags)) throw new AccessError('BAD_FLAG', 'name a right, such as --read PREFIX');
 }
 
-const grant: Plan = (_, flags, account) => {
+const grant: Plan = (name, flags, account) => {
   needRights(flags);
-  return { rules: grantRules(flags, account), done: 'granted the rights to' };
+  const rules = grantRules(flags, account);
+  const remarks = limitsText(name, changedBy(rules, account));
+  return { rules, done: 'granted the rights to', remarks };
 };
 
 const revoke: Plan = (name, flags, account) => {

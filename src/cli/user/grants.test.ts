@@ -67,6 +67,9 @@ const USERS = [
   '~shop:* +@all -flushall -@dangerous -@hash',
   '~shop:* +@all -@admin -@scripting',
   '~shop:* +@read',
+  '~shop:* +get +set',
+  '~shop:* +@hash',
+  '~shop:* &shop:* +@read +subscribe',
   '~shop:* &shop:* +ping',
   '&shop:* +@pubsub',
   '+@read +@backup',
@@ -77,6 +80,7 @@ const GRANTS: GrantFlags[] = [
   { read: ['payroll:*'] },
   { readWrite: ['payroll:*'] },
   { channel: ['payroll:*'] },
+  { write: ['payroll:*'] },
 ];
 
 test.each(USERS)('a revocation takes back what its grant gave to the user "%s"', (rules) => {
@@ -87,18 +91,28 @@ test.each(USERS)('a revocation takes back what its grant gave to the user "%s"',
     expect(powersOf(granted)).toEqual(expect.arrayContaining(powersOf(before)));
     expect(powersOf(revoked), JSON.stringify(flags)).toEqual(powersOf(before));
     if (flags.admin !== true) continue;
-    const ofAdmin = ['get payroll:1', 'set payroll:1', 'payroll:1', 'acl|setuser'];
+    const ofAdmin = /\+(@hash|subscribe)/.test(rules)
+      ? ['acl|setuser']
+      : ['get payroll:1', 'set payroll:1', 'payroll:1', 'acl|setuser'];
     expect(powersOf(granted)).toEqual(expect.arrayContaining(ofAdmin));
   }
 });
 
-test('a user whose commands were chosen by name has the same ones after it was an admin', () => {
-  const before = accountOf(['~shop:*', '+get', '+set'])!;
-  const granted = changedBy(grantRules({ admin: true }, before), before);
-  expect(powersOf(granted)).toContain('set payroll:1');
-  expect(powersOf(changedBy(revokeRules({ admin: true }, granted), granted))).toEqual(
-    powersOf(before),
-  );
+test.each(['+@all -@dangerous', '+get +set', '+@all -@admin -flushall -keys'])(
+  'a user with "%s" gains no command on keys when its only prefix is replaced',
+  (commands) => {
+    const before = accountOf(['~shop:*', ...commands.split(' ')])!;
+    const flags = { readWrite: ['shop:*'] };
+    const revoked = changedBy(revokeRules(flags, before), before);
+    const onKeys = (account: Account) => powersOf(account).filter((it) => it.includes(' '));
+    expect(onKeys(changedBy(grantRules(flags, revoked), revoked))).toEqual(onKeys(before));
+  },
+);
+
+test('the revocation of a channel leaves the commands that a user without keys was given', () => {
+  const account = accountOf(['&news*', '+@pubsub', '+@scripting', '+dbsize'])!;
+  const rules = revokeRules({ channel: ['news*'] }, account);
+  expect(rules).toEqual(['-&news*', '-@pubsub']);
 });
 
 test('revoking --admin from a user who is no admin leaves its keys', () => {

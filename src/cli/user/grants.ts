@@ -2,7 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { AccessError } from '../../client/access.ts';
-import { CATEGORY_NAMES, classOf, RIGHT } from '../../core/access/categories.ts';
+import { CATEGORY_NAMES, CLASS_CATEGORIES, classOf, RIGHT } from '../../core/access/categories.ts';
 import { roleRule } from '../../core/access/etcd-rules.ts';
 import {
   ACCESS,
@@ -136,19 +136,20 @@ export function firstRules(flags: GrantFlags): string[] {
 /**
  * Adds the commands that the new rights need. Scripts come with the first keys.
  *
- * A user does not record who gave what. So a grant adds no more than `revokeRules` can take back, and
- * `--admin` adds no commands on keys or channels beside those that were chosen by name.
+ * A user does not record who gave what. So a grant adds no more than `revokeRules` can take back. Only
+ * `--all` adds a category of which some commands were chosen by name, because its revocation takes every key.
  */
 export function grantRules(flags: GrantFlags, account: Account): string[] {
   const { keys, exceptions } = account;
   const rights = rightsOf(account);
   const { read, write, readWrite, channel, all, backup, admin } = withoutEtcd(flags);
-  const allOf = (right: number) => all ?? (runsSome(rights, right) ? undefined : admin);
+  const wants = (right: number, flag: unknown) =>
+    all ?? (runsSome(rights, right) ? undefined : (flag ?? admin));
   const hasFirstKeys = keys.length === 0 && (namesKeys(flags) || admin === true);
   const needs = [
-    [read ?? readWrite ?? backup ?? allOf(RIGHT.READ), RIGHT.READ, '+@read'],
-    [write ?? readWrite ?? allOf(RIGHT.WRITE), RIGHT.WRITE, '+@write'],
-    [channel ?? allOf(RIGHT.PUBSUB), RIGHT.PUBSUB, '+@pubsub'],
+    [wants(RIGHT.READ, read ?? readWrite ?? backup), RIGHT.READ, '+@read'],
+    [wants(RIGHT.WRITE, write ?? readWrite), RIGHT.WRITE, '+@write'],
+    [wants(RIGHT.PUBSUB, channel), RIGHT.PUBSUB, '+@pubsub'],
     [hasFirstKeys ? true : undefined, RIGHT.SCRIPTING, '+@scripting'],
     [backup, RIGHT.BACKUP, '+@backup'],
   ] as const;
@@ -209,23 +210,24 @@ export function revokeRules(flags: GrantFlags, account: Account): string[] {
   const ofAll = [...etcdKeys.map(etcdRule), ...etcdRoles.map(roleRule)];
   const included = [...(losesAdmin ? ofAdmin : []), ...(flags.all === true ? ofAll : [])];
   const rules = [...named, ...included.map((rule) => `-${rule}`)];
-  const losesNames =
-    losesAdmin || namesKeys(flags) || (flags.channel ?? flags.backup) !== undefined;
-  return losesNames ? [...rules, ...needlessCommands(rightsOf(changedBy(rules, account)))] : rules;
+  const [before, after] = [rightsOf(account), rightsOf(changedBy(rules, account))];
+  if (after.keys.length > 0) return rules;
+  // Commands go with the last keys, because some need none. SCRIPT FLUSH even hits every other user.
+  const needless = neededCategories(before).filter((it) => !neededCategories(after).includes(it));
+  // A part of a category stays, or the next grant would add the rest, such as FLUSHALL.
+  const whole = needless.filter((category) => after.has(CLASS_CATEGORIES.get(category)!));
+  return [...rules, ...whole.map((category) => `-@${category}`)];
 }
 
 const isEverything = ({ name, isPrefix, database }: Grant): boolean =>
   isPrefix && name === '' && database === EVERY_DATABASE;
 
-/** Commands go with the last keys, because some need none. SCRIPT FLUSH even hits every other user. */
-function needlessCommands(rights: Rights): string[] {
-  if (rights.keys.length > 0 || rights.has(RIGHT.ADMIN)) return [];
-  return [
-    ...(rights.has(RIGHT.BACKUP) ? [] : ['-@read']),
-    '-@write',
-    ...(rights.channels.length > 0 ? [] : ['-@pubsub']),
-    '-@scripting',
-  ];
+/** The categories that a grant of these rights would add. */
+function neededCategories(rights: Rights): string[] {
+  const hasKeys = rights.keys.length > 0 || rights.has(RIGHT.ADMIN);
+  if (hasKeys) return ['read', 'write', 'pubsub', 'scripting'];
+  const ofBackup = rights.has(RIGHT.BACKUP) ? ['read'] : [];
+  return rights.channels.length > 0 ? [...ofBackup, 'pubsub'] : ofBackup;
 }
 
 function namedRevokes(flags: GrantFlags): string[] {

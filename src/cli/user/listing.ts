@@ -80,3 +80,11 @@ export function remainsText(name: string, account: Account): string {
   if (!mayFlush) return text;
   return `${text}That allows FLUSHALL. To take all keys too: kv user revoke ${shellWord(name)} --all\n`;
 }
+
+/** A grant adds no category beside commands that were chosen by name, so it says which the user has. */
+export function limitsText(name: string, account: Account): string {
+  const isChosen = account.exceptions.some((rule) => rule[0] === '+');
+  if (!isChosen || rightsOf(account).has(RIGHT.READ | RIGHT.WRITE)) return '';
+  const { commands } = rowOf([name, account]);
+  return `${name} has the commands ${commands.join(' ')}; add others with --command\n`;
+}

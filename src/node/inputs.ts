@@ -57,7 +57,6 @@ import { noteRefusedPeer, refusesPeer } from './membership/removed-peers.ts';
 import { receivePlacement } from './placement/announce.ts';
 import { replicaToFill } from './placement/drop.ts';
 import { receivePubSub } from './pubsub/step.ts';
-import { noteClosed } from './redelivery/receipts.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
 import { followerLostEntries } from './repair/set-back.ts';
@@ -135,7 +134,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       node.redelivery.resetting.noteFin(node.connections.find(event.connection));
       break;
     case 'closed':
-      noteClosed(node, event.connection);
+      node.connections.find(event.connection)?.receipts?.reset();
       node.connections.closed(event.connection);
       break;
     case 'drained':

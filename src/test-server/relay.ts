@@ -191,7 +191,7 @@ export class Relay {
     if (this.isBusy) this.#end!.wire.halfClose();
     else {
       // The client has closed in order. The node must not take the relay's reset for an unread pop.
-      this.atNode?.receipts?.heard();
+      this.atNode?.receipts?.deliverAll();
       this.close();
     }
   }

@@ -162,7 +162,7 @@ test.each([0, 2 * REDELIVER_MS])('a FIN alone returns nothing, %d ms after the p
   expect(ask('LINDEX q 0')).toBe('b');
 });
 
-test('a reset returns a settled pop from the copy of its node, whenever it comes', () => {
+test('a reset returns a settled pop from the copy of its node, until a proxy may have caused it', () => {
   const { scenario, take, held, say, firstAfterReset } = startClosing();
   // Some of these come while the store gives the copy out.
   for (let ms = 0.3 * REDELIVER_MS; ms < 0.38 * REDELIVER_MS; ms += 8) {
@@ -171,13 +171,20 @@ test('a reset returns a settled pop from the copy of its node, whenever it comes
     expect(firstAfterReset(client), `${ms}`).toBe('a');
   }
   const [late, speaking] = [take(PYTHON), take(PYTHON)];
-  scenario.pass(50_000);
+  scenario.pass(2 * REDELIVER_MS);
   expect(held()).toBe(0);
   say(speaking, 'PING');
   expect([firstAfterReset(speaking), firstAfterReset(late)]).toEqual(['c', 'a']);
   const tooLate = take(PYTHON);
-  scenario.pass(60_000);
+  scenario.pass(2.6 * REDELIVER_MS);
   expect(firstAfterReset(tooLate)).toBe('c');
+});
+
+test('a reset after a later reply does not show that the pop was unread', () => {
+  const { one, connect, say, firstAfterReset } = startClosing();
+  const client = connect(one);
+  say(client, PYTHON, 'BLPOP q 0', 'GET k');
+  expect(firstAfterReset(client)).toBe('b');
 });
 
 test('a node that closes an idle connection itself returns nothing from its copy', () => {
@@ -203,7 +210,7 @@ test('the reset of Jedis returns only what has not reached its machine', () => {
 
 function startUnnamed(prefixes: string[] = []) {
   const started = startClosing(prefixes);
-  const { scenario, one, connect, ask, say, firstAfterReset } = started;
+  const { scenario, one, connect, ask, firstAfterReset } = started;
   let jobs = 0;
   /** A new job goes to a client that waits for it, and that client resets. */
   const returnsAfterWait = (job = `job-${++jobs}`): boolean => {
@@ -215,28 +222,19 @@ function startUnnamed(prefixes: string[] = []) {
     client.read(1);
     return firstAfterReset(client) === job;
   };
-  /** All these connections are open together, and each is reset right after a reply. */
-  const resetTogether = (count: number): void => {
-    for (const client of Array.from({ length: count }, () => connect(one))) {
-      say(client, 'PING');
-      firstAfterReset(client);
-    }
-  };
-  return { ...started, returnsAfterWait, resetTogether };
+  return { ...started, returnsAfterWait };
 }
 
-test('a host is known to reset after three signs, and one killed process gives only one', () => {
-  const { take, firstAfterReset, returnsAfterWait, resetTogether } = startUnnamed();
-  expect(firstAfterReset(take())).toBe('b');
-  resetTogether(5);
+test('the resets of an unnamed client after different jobs teach a node nothing', () => {
+  const { take, firstAfterReset, returnsAfterWait } = startUnnamed();
+  expect([1, 2, 3, 4].map(() => firstAfterReset(take())).join('')).toBe('bcde');
   expect([1, 2, 3, 4].map(() => returnsAfterWait())).toEqual([true, true, true, true]);
-  resetTogether(1);
-  expect(returnsAfterWait()).toBe(false);
 });
 
 test.each(['an orderly close', 'an hour'])('%s ends what is known of a host', (what) => {
-  const { scenario, one, connect, say, returnsAfterWait, resetTogether } = startUnnamed();
-  for (let sign = 0; sign < 3; sign++) resetTogether(1);
+  const { scenario, one, connect, say, take, firstAfterReset, returnsAfterWait } = startUnnamed();
+  returnsAfterWait();
+  firstAfterReset(take());
   expect(returnsAfterWait()).toBe(false);
   const client = connect(one);
   say(client, 'PING');
@@ -244,7 +242,7 @@ test.each(['an orderly close', 'an hour'])('%s ends what is known of a host', (w
   if (what === 'an hour') {
     // A simulated hour would take too long.
     const connection = [...connections.all()].at(-1)!;
-    const reply = { hasWaited: true, hasPrefix: false, checksum: 0 };
+    const reply = { hasWaited: true, hasPrefix: false };
     const isTrustedAfter = (ms: number) =>
       redelivery.resetting.excuses(connection, reply, (now + ms) as Millis);
     expect([isTrustedAfter(3_500_000), isTrustedAfter(3_600_001)]).toEqual([true, false]);
@@ -253,6 +251,46 @@ test.each(['an orderly close', 'an hour'])('%s ends what is known of a host', (w
   client.connection.halfClose();
   scenario.until(() => client.isClosed);
   expect(returnsAfterWait()).toBe(true);
+});
+
+test.each([
+  ['one', 'BLPOP q 0'],
+  ['other', 'BLMPOP 0 1 q LEFT'],
+  ['leader', 'RPOP q'],
+] as const)(
+  'a new job with the text of one that node %s has delivered by %s returns',
+  (at, pop) => {
+    const started = startUnnamed();
+    for (let job = 0; job < 4; job++) {
+      expect(started.returnsAfterWait('same'), `${job}`).toBe(true);
+      expect(started.say(started.connect(started[at]), pop)).toMatch(/same/);
+    }
+  },
+);
+
+test('so does a new job that a plain pop or a script takes at a follower', () => {
+  const { one, other, connect, ask, say, firstAfterReset } = startClosing();
+  const kinds: [string, RedisCommand][] = [
+    ['RPUSH rq:queue:a same', 'LPOP rq:queue:a'],
+    ['ZADD retry 1 same', takeDue('retry')],
+  ];
+  for (const [fill, pop] of kinds.flatMap((kind) => [kind, kind, kind, kind])) {
+    ask(fill);
+    const client = connect(one);
+    say(client, PYTHON, pop);
+    firstAfterReset(client);
+    const worker = connect(other);
+    expect(say(worker, pop), fill).toBe('same');
+    say(worker, 'INCR done');
+  }
+});
+
+test('jobs with one text that are left unread together all return', () => {
+  const { ask, take, settle } = startClosing();
+  ask('DEL q', 'RPUSH q a a a a');
+  for (const { connection } of [1, 2, 3, 4].map(() => take(PYTHON))) connection.close(true);
+  settle(200);
+  expect(ask('LLEN q')).toBe('4');
 });
 
 test('an unnamed Jedis repeats only the first job that it has waited for', () => {

@@ -118,6 +118,9 @@ export interface Pops {
   hold(ticketAt: number): boolean;
   /** A blocking command has committed, or any write while the store `isNearlyFull`. */
   noteWrite(command: Command): void;
+  /** Any write has committed, while `followsAll` holds. */
+  noteAny(command: Command): void;
+  readonly followsAll: boolean;
 }
 
 /** Reads that their node sends again and again, so that other work can run between their slices. */

@@ -394,6 +394,8 @@ export class Connections {
   close(id: ConnectionId, cause: CloseCause | null = null): void {
     const connection = this.find(id);
     if (connection === null) return;
+    // A client sends a push again if it gets no reply, and its job would return as well.
+    if (cause === 'stopping' && connection.receipts?.awaitsPush === true) return;
     if (cause !== null) this.#report(connection, cause);
     if (!connection.isClosing) connection.protocol.resp?.waiting?.review();
     connection.isClosing = true;

@@ -18,16 +18,22 @@ const BACKLOG_BYTES_MAX = 16 * 1024;
 
 /** What watches the replies to a connection's held pops (redelivery/receipts.ts). */
 export interface PopReceipts {
-  /** A reply that was sent is not known to have arrived. The connection is not closed. */
+  /** A reply that was sent is not known to have arrived, or its job is not pushed. The connection is not closed. */
   readonly isWaiting: boolean;
   /** A reset would return an element. The connection is not lent, so that the node sees its input. */
   readonly isWatching: boolean;
+  /** A script has taken a job, or may take one, whose push is still to come. A stopping node waits for it. */
+  readonly awaitsPush: boolean;
   /** Input has arrived, and is not parsed yet. */
   heard(): void;
   completed(slot: number, lane: ResultLane, row: number): void;
+  /** The reply in this row of the slots is an error that starts with `word`. */
+  failed(at: number, word: string): void;
   flushed(sentBytes: number): void;
   /** Takes the net port's event. */
   unacknowledged(bytes: number): void;
+  /** The client has read all its replies, and has left in order. */
+  deliverAll(): void;
   /** The client or the network has ended the connection. `closed` follows. */
   reset(): void;
   closed(): void;

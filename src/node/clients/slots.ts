@@ -94,6 +94,10 @@ export class Slots {
     return slot >= this.head && slot < this.tail && this.state[at] === SLOT.PENDING;
   }
 
+  isWrite(at: number): boolean {
+    return WRITES[this.command[at]!] === 1;
+  }
+
   /** The newest request that has run in the group, or may have, behind an open one. -1: none. */
   lastThatMayHaveRun(group: number): number {
     const lastPart = this.#partsRun[group] ?? -1;

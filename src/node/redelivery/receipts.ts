@@ -14,17 +14,21 @@
  * 5. While the node waits, it renews the pop, so that the leader does not return it.
  * 6. A client may shut its socket down before it closes it, and only the close resets. So the node
  *    lingers after a FIN.
- * 7. If rule 2 has proved the last reply of a connection, the node keeps a copy of that pop. A reset
- *    returns it, unless anything else has passed the connection since.
+ * 7. A reset shows an unread reply only if that left with the last thing sent, and is young. If rule 2 has
+ *    proved such a reply, the node keeps a copy of its pop.
+ * 8. A script's job is held until it is pushed (pushes.ts), and returns if the push fails or the connection
+ *    breaks first. Without a push, it is delivered when the client leaves or the reply is no longer young.
  */
-import { signedCrc32c } from '../../base/crc32c.ts';
 import { NEVER } from '../../base/units.ts';
-import { isHeldResult } from '../../core/commands/result-reader.ts';
+import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
-import type { ConnectionId } from '../../ports/net.ts';
 import type { Connection, PopReceipts } from '../clients/connection.ts';
+import { SEVERAL } from '../clients/slots.ts';
+import { isAboutToStop } from '../common.ts';
 import type { Route } from '../route.ts';
+import { noteResult, takeReset } from './outcomes.ts';
+import { Pushes } from './pushes.ts';
 import { settlementsOf } from './settlements.ts';
 import type { Pop } from './state.ts';
 import type { RedeliveryView } from './view.ts';
@@ -37,38 +41,17 @@ const LINGER_SHARE = 0.1;
 const LINGER_MS_MAX = 1000;
 /** The grace period of a client whose reset would show nothing. It is enough for a delayed ACK. */
 const SHORT_GRACE_SHARE = 0.05;
-/**
- * How long after a reply rule 7 applies. After a minute of silence the kernel sends keep-alive probes,
- * and those also end the connection of a machine that has failed long after its worker read the reply.
- */
-const COPY_MS = 55_000;
-const CHECKED_BYTES_MAX = 1024;
+/** A reply is young for this long. Proxies reset connections that have been idle for 30 s or more. */
+const EVIDENCE_SHARE = 2.5;
 /** How soon a review follows while rule 3 applies. */
 const URGENT_MS = 10;
 const UNPROVEN_MAX = 65_536;
 
+const isScript = ({ command }: Pop): boolean => command!.popEnd === null;
+
 export function receiptsOf(node: RedeliveryView, connection: Connection): Receipts {
   connection.receipts ??= new Receipts(node, connection);
   return connection.receipts as Receipts;
-}
-
-/** Call it when the net port reports a connection as closed, before the node forgets it. */
-export function noteClosed(node: RedeliveryView, id: ConnectionId): void {
-  const connection = node.connections.find(id);
-  if (connection?.receipts?.isWatching === true) connection.receipts.reset();
-  else if (connection !== null) node.redelivery.resetting.noteEnd(connection, node.now);
-}
-
-/** Takes the result of a request with a ticket, and moves the pop to the stage that it shows. */
-export function noteResult(node: RedeliveryView, pop: Pop, lane: ResultLane, row: number): void {
-  const status = lane.status[row];
-  if (status === STATUS.APPLIED_RESULT_DROPPED) return;
-  const { carried } = pop;
-  pop.carried = null;
-  if (status === STATUS.VALUE && carried !== null) settlementsOf(node, pop.route).end(carried);
-  pop.moveTo(isHeldResult(lane, row) ? 'held' : 'empty');
-  const [from, bytes] = [lane.valueAt[row]!, Math.min(lane.valueBytes[row]!, CHECKED_BYTES_MAX)];
-  if (pop.stage === 'held') pop.checksum = signedCrc32c(lane.values, from, from + bytes);
 }
 
 export class Receipts implements PopReceipts {
@@ -78,6 +61,7 @@ export class Receipts implements PopReceipts {
   readonly #unwritten = new Map<number, Pop>();
   /** The pops whose replies are unproven, oldest first. */
   #written: Pop[] = [];
+  readonly #pushes = new Pushes();
   #lastProven: Pop | null = null;
   /** The bytes sent on the connection, without pushes and the reader's replies. A low count only delays a proof. */
   #sentBytes = 0;
@@ -89,9 +73,9 @@ export class Receipts implements PopReceipts {
   #stalledSince: number | null = null;
   /** Rule 6: until when the node lingers. Null: the client has sent no FIN. */
   #lingersUntil: number | null = null;
-  /** Rule 7: the pop of which the node keeps a copy, and until when. */
+  /** Rule 7: the pop of which the node keeps a copy, and until when the last reply to a pop is young. */
   #kept: Pop | null = null;
-  #keptUntil = 0;
+  #unreadUntil = 0;
   /** The connection's count of all output after the last reply to a pop. */
   #bytesOut = 0;
 
@@ -101,11 +85,17 @@ export class Receipts implements PopReceipts {
   }
 
   get isWaiting(): boolean {
-    return this.#written.length > 0 || (this.#kept !== null && this.#isLingering);
+    if (this.#written.length > 0 || (this.#kept !== null && this.#isLingering)) return true;
+    return this.#pushes.pops.length > 0 && !isAboutToStop(this.#node);
   }
 
   get isWatching(): boolean {
-    return this.#written.length > 0 || this.#kept !== null;
+    return this.#written.length + this.#pushes.pops.length > 0 || this.#kept !== null;
+  }
+
+  get awaitsPush(): boolean {
+    if (isAboutToStop(this.#node)) return false;
+    return this.#pushes.pops.length > 0 || this.#unwritten.values().some(isScript);
   }
 
   /** The connection's last proven pop, if the log may still lack its confirmation. */
@@ -133,6 +123,24 @@ export class Receipts implements PopReceipts {
   completed(slot: number, lane: ResultLane, row: number): void {
     const pop = this.#unwritten.get(slot);
     if (pop?.stage === 'sent') noteResult(this.#node, pop, lane, row);
+    if (this.#pushes.pops.length === 0) return;
+    const { slots } = this.#connection;
+    const at = slots.at(slot);
+    if (!slots.isWrite(at) || lane.status[row]! > STATUS.VALUE) return;
+    // A client that asks for another job is done with this one. A result of several groups has no revision.
+    if (lane.revision[row]! > 0 || pop !== undefined || slots.group[at] === SEVERAL)
+      this.#pushes.noteChange(slot, slots.tail);
+  }
+
+  failed(at: number, word: string): void {
+    const { slots } = this.#connection;
+    // A client answers NOSCRIPT with the script's text.
+    if (this.#pushes.pops.length === 0 || word === 'NOSCRIPT') return;
+    if (!slots.isWrite(at) && (slots.tag[at]! & TAG.REJECTED) === 0) return;
+    const slot = slots.head + ((at - slots.head) & (slots.tag.length - 1));
+    this.#endPushes(this.#isPushed);
+    this.#giveBack(this.#pushes.takeWhile(({ pushFrom }) => pushFrom <= slot));
+    this.#written = this.#written.filter(({ stage }) => stage === 'written');
   }
 
   flushed(sentBytes: number): void {
@@ -145,6 +153,7 @@ export class Receipts implements PopReceipts {
       this.#lingersUntil = node.now + (this.isWatching ? lingerMs : 0);
       if (this.isWatching) node.redelivery.reviewBy(this.#lingersUntil);
     }
+    if (this.#pushes.pops.length > 0) this.#endPushes(this.#isPushed);
     for (const pop of this.#unwritten.values()) {
       if (pop.slot >= slots.head) break;
       this.#unwritten.delete(pop.slot);
@@ -165,7 +174,12 @@ export class Receipts implements PopReceipts {
     pop.since = this.#node.now;
     pop.endsAt = this.#sentBytes;
     this.#bytesOut = this.#connection.bytesOut;
+    this.#unreadUntil = pop.since + this.#msOf(EVIDENCE_SHARE);
     this.#written.push(pop);
+    if (isScript(pop)) {
+      pop.pushFrom = slots.tail;
+      this.#pushes.pops.push(pop);
+    }
     if (slots.tail > pop.slot + 1 || protocol.tail.used + protocol.backlog.length > 0) {
       this.#sendsAheadUntil = pop.since + this.#msOf(GRACE_SHARE);
     }
@@ -182,18 +196,22 @@ export class Receipts implements PopReceipts {
 
   /** Renews pops, and asks the kernel. Returns the time of the next review, or NEVER if there is no pop. */
   review(): number {
-    const { now, config, ports, redelivery } = this.#node;
+    const { now, config, ports, connections, redelivery } = this.#node;
+    const { pops: unpushed } = this.#pushes;
+    if (unpushed.length > 0 && this.#connection.isClosing) connections.markDirty(this.#connection);
+    this.#endPushes(this.#isLeftUnpushed);
     const oldest = this.#written[0];
-    if (oldest === undefined && this.#unwritten.size === 0) return this.#reviewCopy();
+    if (oldest === undefined && this.#unwritten.size + unpushed.length === 0)
+      return this.#reviewCopy();
     const renewedBy = now - RENEWAL_SHARE * config.redeliverMs;
-    for (const pops of [this.#written, this.#unwritten.values()]) {
+    for (const pops of [this.#written, this.#unwritten.values(), unpushed]) {
       for (const pop of pops) {
         if (pop.renewedAt > renewedBy || pop.stage === 'empty') continue;
         pop.renewedAt = now;
         settlementsOf(this.#node, pop.route).renew(pop);
       }
     }
-    const isUrgent = oldest !== undefined && this.#isUrgent;
+    const isUrgent = this.isWaiting && this.#isUrgent;
     const isShort =
       oldest !== undefined && redelivery.resetting.excuses(this.#connection, oldest, now);
     const writtenBy = isUrgent ? now : now - this.#msOf(isShort ? SHORT_GRACE_SHARE : GRACE_SHARE);
@@ -207,7 +225,7 @@ export class Receipts implements PopReceipts {
   #reviewCopy(): number {
     const { now, connections } = this.#node;
     if (this.#kept === null) return NEVER;
-    const until = Math.min(this.#keptUntil, this.#lingersUntil ?? NEVER);
+    const until = Math.min(this.#unreadUntil, this.#lingersUntil ?? NEVER);
     if (now < until) return until;
     this.#dropCopy();
     if (this.#connection.isClosing) connections.markDirty(this.#connection);
@@ -226,10 +244,9 @@ export class Receipts implements PopReceipts {
     const { hasDefaults } = this.#node.connections.out.call.heldKeys;
     const [pop, { slots, bytesOut }] = [this.#written.at(-1)!, this.#connection];
     const isLast = slots.tail === pop.slot + 1 && bytesOut === this.#bytesOut;
-    if (!isLast || !hasDefaults || this.#isUrgent) return;
+    if (!isLast || !hasDefaults || isScript(pop) || this.#isUrgent) return;
     pop.copy = 'wanted';
     this.#kept = pop;
-    this.#keptUntil = pop.since + COPY_MS;
   }
 
   unacknowledged(bytes: number): void {
@@ -255,39 +272,81 @@ export class Receipts implements PopReceipts {
   reset(): void {
     const [node, connection, kept] = [this.#node, this.#connection, this.#kept];
     // These replies have certainly not arrived.
-    if (connection.unsent > 0 || this.#stalledSince !== null) return;
-    const reply = kept ?? this.#written.at(-1)!;
-    if (!node.redelivery.resetting.showsUnread(connection, reply, node.now))
-      this.#prove(this.#written.length);
-    else if (kept !== null && node.now < this.#keptUntil) {
+    if (!this.isWatching || connection.unsent > 0 || this.#stalledSince !== null) return;
+    const unpushed = this.#pushes.pops.at(-1);
+    if (unpushed !== undefined && this.#hasOpenRequests) return;
+    const isLast = connection.bytesOut === this.#bytesOut && node.now < this.#unreadUntil;
+    const suspect = isLast ? (kept ?? this.#written.at(-1) ?? unpushed) : unpushed;
+    if (suspect === undefined || !takeReset(node, connection, suspect)) this.deliverAll();
+    else if (kept !== null) {
       this.#kept = null;
       settlementsOf(node, kept.route).restore(kept);
     }
   }
 
+  deliverAll(): void {
+    this.#dropCopy();
+    this.#endPushes(() => true);
+    this.#prove(this.#written.length);
+  }
+
   /** The connection has ended. Returns the elements of all its unproven pops (rule 4). */
   closed(): void {
     this.#dropCopy();
-    const pops = [...this.#written, ...this.#unwritten.values()];
+    const arrived = this.#pushes.takeWhile(() => true).filter((pop) => pop.hasArrived);
+    this.#giveBack([...arrived, ...this.#written, ...this.#unwritten.values()]);
     this.#written = [];
     this.#unwritten.clear();
+  }
+
+  #giveBack(pops: readonly Pop[]): void {
     this.#node.redelivery.unproven -= pops.length;
     // A request returns only some of many pops, and the newest must go back first.
-    for (const pop of pops.reverse()) {
+    for (const pop of pops.toReversed()) {
       if (pop.stage !== 'empty') settlementsOf(this.#node, pop.route).giveBack(pop);
     }
   }
 
-  /** Confirms the oldest replies. */
+  /** The oldest replies have arrived. */
   #prove(count: number): void {
     if (count === 0) return;
-    const node = this.#node;
-    node.redelivery.unproven -= count;
     this.#stalledSince = null;
     for (const pop of this.#written.splice(0, count)) {
-      settlementsOf(node, pop.route).confirm(pop);
-      this.#lastProven = pop;
+      pop.hasArrived = true;
+      if (pop.pushFrom === NEVER) this.#confirm(pop);
     }
+  }
+
+  /** The oldest jobs of scripts wait for no push any more, as far as `isOver` holds for them. */
+  #endPushes(isOver: (pop: Pop) => boolean): void {
+    for (const pop of this.#pushes.takeWhile(isOver)) {
+      pop.pushFrom = NEVER;
+      if (pop.hasArrived) this.#confirm(pop);
+    }
+  }
+
+  readonly #isPushed = ({ pushUntil }: Pop): boolean => pushUntil <= this.#connection.slots.head;
+
+  /** Whether the node has waited long enough for the push of this pop's job. */
+  readonly #isLeftUnpushed = ({ since }: Pop): boolean => {
+    const { now, stopping, redelivery } = this.#node;
+    const { isClosing, isHalfClosed } = this.#connection;
+    if (redelivery.unproven > UNPROVEN_MAX) return true;
+    if (this.#hasOpenRequests || this.#isLingering) return false;
+    const hasLeft = isHalfClosed || (isClosing && stopping === null);
+    return hasLeft || now >= since + this.#msOf(EVIDENCE_SHARE);
+  };
+
+  /** A blocking command does not count, because it is no push and may wait for ever. */
+  get #hasOpenRequests(): boolean {
+    const { slots, protocol } = this.#connection;
+    return slots.pending > Number(protocol.resp!.waiting !== null);
+  }
+
+  #confirm(pop: Pop): void {
+    this.#node.redelivery.unproven--;
+    settlementsOf(this.#node, pop.route).confirm(pop);
+    this.#lastProven = pop;
   }
 
   #msOf(share: number): number {

@@ -9,7 +9,8 @@
  */
 import { InvariantViolation } from '../../base/assert.ts';
 import { NEVER } from '../../base/units.ts';
-import type { HeldKeys } from '../../core/features/redelivery/held-keys.ts';
+import type { HeldKeys, PopCommand } from '../../core/features/redelivery/held-keys.ts';
+import { type ReturnedJob, ReturnedJobs } from '../../core/features/redelivery/returned-jobs.ts';
 import { ResettingClients } from '../clients/resetting-clients.ts';
 import type { Group } from '../group.ts';
 import type { Route } from '../route.ts';
@@ -53,6 +54,7 @@ export class Pop {
   /** The earlier pop of its connection that it confirms. */
   carried: Pop | null = null;
   slot = 0;
+  command: PopCommand | null = null;
   #stage: PopStage = 'sent';
   /** When it was sent or last renewed. */
   renewedAt: number;
@@ -64,8 +66,15 @@ export class Pop {
   hasWaited = false;
   /** Its client is unnamed, and it names a key that has a prefix of `redeliver-prefixes`. */
   hasPrefix = false;
-  /** A checksum of the start of its reply. */
+  /** Its revision, the checksum of its first element, and what is known of that job if a reset has returned it before. */
+  revision = 0;
   checksum = 0;
+  returned: ReturnedJob | null = null;
+  /** Only for a script: the first slot that may belong to its job's push, and the slot after that push. */
+  pushFrom: number = NEVER;
+  pushUntil: number = NEVER;
+  /** Its reply is known to have reached the client. */
+  hasArrived = false;
   /**
    * none    the node keeps no copy of it
    * wanted  the node keeps the copy that the store gives out when it is settled
@@ -99,6 +108,8 @@ export class Redelivery {
   loggedLevel = 0;
   readonly copies = new Copies();
   readonly resetting = new ResettingClients();
+  /** It stands in for the replicas that this node lacks, and sees only this node's pops. */
+  readonly returnedJobs = new ReturnedJobs();
   /** The number of the newest ticket. 0 stands for no pop. */
   lastNumber = 0;
   /** The receipts of every connection that has an unsettled pop. A review removes those of the others. */

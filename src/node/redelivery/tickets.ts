@@ -60,13 +60,15 @@ export function beginPop(
   return pop;
 }
 
-/** Notes what the words of an unnamed client's pop say about a later reset (clients/resetting-clients.ts). */
+/** Notes the pop's command, and what its words say about a later reset (clients/resetting-clients.ts). */
 export function noteWords(
   { connections }: CommonView,
   connection: Connection,
   pop: Pop,
   { command, args }: { readonly command: PopCommand; readonly args: Arguments },
 ): void {
+  pop.command = command;
+  if (!isUnnamed(connection)) return;
   connection.popsInLowerCase = args.source[args.at[0]!]! >= LOWER_A;
   pop.hasPrefix = connections.out.call.heldKeys.coversAny(command, args);
 }
@@ -90,13 +92,11 @@ export function withTicket(
 ): RoutedRequest {
   const pop = beginPop(node, route, connection, request.slot);
   if (pop === null) return request;
-  if (isUnnamed(connection)) {
-    node.summary.visitRequest(request, {
-      plain() {},
-      step() {},
-      words: (command, args) => noteWords(node, connection, pop, { command, args }),
-    });
-  }
+  node.summary.visitRequest(request, {
+    plain() {},
+    step() {},
+    words: (command, args) => noteWords(node, connection, pop, { command, args }),
+  });
   receiptsOf(node, connection).add(pop);
   return withTicketKey(request, keyOf(node, pop, TICKET_KEY_BYTES));
 }

@@ -9,7 +9,6 @@ import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { CATALOG_GROUP, STATUS } from '../../core/types.ts';
-import { isUnnamed } from '../clients/resetting-clients.ts';
 import { findGroup } from '../common.ts';
 import { endAttempt } from '../redelivery/attempts.ts';
 import { beginPop, noteWords } from '../redelivery/tickets.ts';
@@ -122,7 +121,7 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
   const pop = mayHold ? beginPop(node, queue.route, connection, slot) : null;
   if (pop !== null) {
     pop.hasWaited = waiter.isBlocked;
-    if (isUnnamed(connection)) noteWords(node, connection, pop, wait);
+    noteWords(node, connection, pop, wait);
   }
   requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
     pop,

@@ -191,6 +191,7 @@ export function pushReplies(context: TxContext, lane: ResultLane): void {
   if (draft.isChanged && command !== null) {
     const { isNearlyFull, hooks } = call.store!;
     if (isNearlyFull || (command.flags & COMMAND.BLOCKS) !== 0) hooks.pops?.noteWrite(command);
+    if (hooks.pops?.followsAll === true) hooks.pops.noteAny(command);
   }
   const { bytes, start, pendingBytes } = call.out.arena;
   putU32BE(bytes, start, progress.isRead ? draft.hits : 0);

@@ -60,7 +60,8 @@ import {
   wordsPerElement,
   writeHeldPop,
 } from './held-pop.ts';
-import { TakenJobs } from './taken-jobs.ts';
+import { checksumOf, ReturnedJobs } from './returned-jobs.ts';
+import { jobIn, TakenJobs } from './taken-jobs.ts';
 
 /** Rule 2: from this size of the catalog on, the quota judges a held pop like any other growth. */
 const FREE_CATALOG_BYTES = 64 * 1024 * 1024;
@@ -100,6 +101,9 @@ export class DraftHeldPops implements Pops {
   /** By database: this replica has applied a flush after all pops below this revision. No result depends on it. */
   readonly flushRevisions = new Float64Array(DATABASES);
   readonly takenJobs = new TakenJobs();
+  readonly returnedJobs = new ReturnedJobs();
+  /** The node sets this when it adds to `returnedJobs`. */
+  followsAll = false;
   readonly #state: StoreState;
   readonly #context: TxContext;
   readonly #keys = new HeldKeys();
@@ -116,6 +120,13 @@ export class DraftHeldPops implements Pops {
 
   noteWrite(command: Command): void {
     this.takenJobs.note(this.#context, command);
+  }
+
+  noteAny(command: Command): void {
+    const { call, list, draft } = this.#context;
+    const job = list.commands === 1 ? jobIn(call.out.arena, command) : null;
+    if (job !== null) this.returnedJobs.noteTaken(checksumOf(job), draft.revision);
+    this.followsAll = this.returnedJobs.byChecksum.size > 0;
   }
 
   begin(): void {
@@ -315,6 +326,7 @@ export class DraftHeldPops implements Pops {
       return;
     }
     this.returnedElements += count;
+    if (this.followsAll) this.returnedJobs.noteReturned(checksumOf(words[first]!));
     draft.notifier?.beginCommand(EVENTS[end], call.args);
     const { cells } = collection;
     for (let at = words.length - width; at >= first; at -= width) {

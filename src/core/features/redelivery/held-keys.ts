@@ -21,7 +21,7 @@ const QUEUE_INFIX = asciiBytes(':queue:');
 const [SCHEDULE, RETRY] = [asciiBytes('schedule'), asciiBytes('retry')];
 const [SCHEDULE_END, RETRY_END] = [SCHEDULE.at(-1), RETRY.at(-1)];
 
-export type PopCommand = Pick<Command, 'name' | 'flags' | 'keys' | 'popEnd'>;
+export type PopCommand = Pick<Command, 'name' | 'group' | 'flags' | 'keys' | 'popEnd'>;
 
 export const isRedeliveryOff = (setting: readonly string[], level: number): boolean =>
   level >= SINCE.defaultRedelivery && setting.length === 1 && setting[0] === 'off';

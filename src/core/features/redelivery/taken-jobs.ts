@@ -15,6 +15,7 @@ import { marginOf } from '../../engine/quota/margin-size.ts';
 import { countedBytes } from '../../engine/quota/margins.ts';
 import type { StoreState } from '../../engine/state.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
+import type { PopCommand } from './held-keys.ts';
 import { MarkedJobs } from './marks.ts';
 
 /** At least this many jobs are remembered, and at most twice as many. */
@@ -60,11 +61,13 @@ export class TakenJobs {
   }
 }
 
+type Written = Pick<Arena, 'bytes' | 'start' | 'used'>;
+
 /** The first element that a pop or a move returns, or the only string that a script returns. */
-function jobIn({ bytes: reply, start, used }: Arena, command: Command): Span | null {
+export function jobIn({ bytes: reply, start, used }: Written, command: PopCommand): Span | null {
   const first = start + RESULT_HEAD_BYTES;
   const isBulk = first < used && reply[first] === DOLLAR;
-  const mayTake = command.group === 'list' || hasFlag(command, COMMAND.SCRIPT);
+  const mayTake = command.group === 'list' || (command.flags & COMMAND.SCRIPT) !== 0;
   if (isBulk ? !mayTake : command.popEnd === null) return null;
   // The reply of a pop that can name several keys starts with the key.
   let skipped = isBulk || command.keys === ONE_KEY ? 0 : 1;

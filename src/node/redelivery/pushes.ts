@@ -1,0 +1,31 @@
+/**
+ * The jobs that a connection's scripts have taken, and that it has not pushed to their queues yet.
+ * A scheduler drops a job whose push fails, so it is not enough that the script's reply has arrived.
+ *
+ * 1. The push is the first later write that changes something, with the requests that have arrived by then.
+ *    A write that changes nothing is only its start, like the SADD before Sidekiq's LPUSH.
+ * 2. The job is delivered once all of those have been answered without an error.
+ */
+import type { Pop } from './state.ts';
+
+const NONE: readonly Pop[] = [];
+
+export class Pushes {
+  /** Oldest first. The first `#applied` of them have had a write that changed something. */
+  readonly pops: Pop[] = [];
+  #applied = 0;
+
+  /** A write has changed something. `tail` is the number of the connection's next slot. */
+  noteChange(slot: number, tail: number): void {
+    while ((this.pops[this.#applied]?.pushFrom ?? Number.POSITIVE_INFINITY) <= slot)
+      this.pops[this.#applied++]!.pushUntil = tail;
+  }
+
+  /** Removes the oldest pops, for as long as `isOver` holds for them, and returns them. */
+  takeWhile(isOver: (pop: Pop) => boolean): readonly Pop[] {
+    let count = 0;
+    while (count < this.pops.length && isOver(this.pops[count]!)) count++;
+    this.#applied = Math.max(0, this.#applied - count);
+    return count === 0 ? NONE : this.pops.splice(0, count);
+  }
+}

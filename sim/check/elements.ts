@@ -6,6 +6,7 @@
  * 3. A pop whose reply was lost with its connection or its node excuses as many as it could take.
  * 4. With redelivery nothing excuses a loss. A client's element may come again only if a
  *    failure could have come before its confirmation.
+ * 5. A scheduler's job may be lost only if its push was too slow.
  */
 import { violate } from './online/violate.ts';
 
@@ -17,6 +18,7 @@ export class ElementCheck {
   mayRepeat = 0;
   readonly #pushes: Push[] = [];
   readonly #places: number[] = [];
+  readonly #excused = new Set<number>();
   readonly #repeats = new Map<number, number>();
 
   get pushed(): number {
@@ -43,12 +45,19 @@ export class ElementCheck {
     this.#repeats.set(id, (this.#repeats.get(id) ?? 0) + count);
   }
 
+  /** Rule 5: the element may be lost. */
+  excuse(id: number): void {
+    this.#excused.add(id);
+  }
+
   finish(): void {
     const ids = [...this.#pushes.keys()];
     const all = (push: Push, test: (places: number) => boolean): number[] =>
       ids.filter((id) => this.#pushes[id] === push && test(this.#places[id]!));
     const refused = all('refused', (places) => places > 0);
-    const lost = all('acknowledged', (places) => places === 0);
+    const lost = all('acknowledged', (places) => places === 0).filter(
+      (id) => !this.#excused.has(id),
+    );
     const repeated = ids.filter((id) => this.#places[id]! > 1 + (this.#repeats.get(id) ?? 0));
     if (refused.length > 0) violate('delivery', `the refused elements ${refused} exist`);
     if (lost.length > this.mayLose) violate('delivery', `the elements ${lost} are lost`);

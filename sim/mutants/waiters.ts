@@ -100,4 +100,32 @@ export const WAITER_MUTANTS = mutantsOf('cluster', [
       },
     ],
   },
+  {
+    id: 'PUSH1',
+    tier: 2,
+    violates: [],
+    also: ['delivery'],
+    note: "a scheduler's next request counts as proof of its job, even if that push is refused",
+    edits: [
+      {
+        file: 'src/node/redelivery/receipts.ts',
+        find: 'if (isScript(pop)) {',
+        replace: 'if (false) {',
+      },
+    ],
+  },
+  {
+    id: 'IDLE1',
+    tier: 2,
+    violates: [],
+    also: ['delivery'],
+    note: "a reset shows an unread reply for so long that a proxy's idle timeout returns a job",
+    edits: [
+      {
+        file: 'src/node/redelivery/receipts.ts',
+        find: 'const EVIDENCE_SHARE = 2.5;',
+        replace: 'const EVIDENCE_SHARE = 5.5;',
+      },
+    ],
+  },
 ]);

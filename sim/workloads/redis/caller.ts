@@ -19,9 +19,10 @@ export class Caller {
   readonly #reader = new RespReader();
   readonly #scenario: Scenario;
 
-  constructor(scenario: Scenario, node: NodeId, name = 'pubsub') {
+  constructor(scenario: Scenario, node: NodeId, name = 'pubsub', connected = (): void => {}) {
     this.#scenario = scenario;
     this.connection = scenario.world.net.connect(node, name, {
+      connected,
       received: (bytes) => this.#receive(bytes),
     });
   }

@@ -24,11 +24,13 @@ import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
 import { eventKind } from '../../world/trace.ts';
 import { Caller } from './caller.ts';
+import { ProxiedWorker, QUEUE, SCHEDULE, Scheduler } from './job-clients.ts';
 
 const QUEUE_EVENT = eventKind('queues');
 /** Mean intervals between the steps of these clients. 0: the run has none. */
 const INTERVALS_MS = [0, 30, 100, 250];
 const POOL_INTERVAL_MS = 20;
+const JOB_INTERVAL_MS = 200;
 const ELEMENTS_MAX = 400;
 const PRODUCERS = 2;
 const CONSUMERS = 5;
@@ -37,6 +39,7 @@ const SETTLING = { ms: 60_000, stepUs: 50_000 };
 
 /** The first two may be in different groups. The first and the last are named like those of RQ and Sidekiq. */
 const [A, B, MOVED, SORTED] = ['{qa}:queue:a', '{qb}', '{qa}moved', '{qz}:retry'] as const;
+const KEYS = [A, B, MOVED, SORTED];
 const POPS = [
   `BLPOP ${A} timeout`,
   `BRPOP ${B} ${A} timeout`,
@@ -77,6 +80,8 @@ export class QueueClients {
   readonly #pops: readonly string[];
   readonly #database: number;
   readonly #isPool: boolean;
+  /** Null in a pool, and without the default redelivery. */
+  readonly #jobs: { readonly scheduler: Scheduler; readonly worker: ProxiedWorker } | null;
   /** The command that a pool's consumers repeat. */
   #usualPop: string | null = null;
   /** The node of a pool's clients. */
@@ -105,6 +110,11 @@ export class QueueClients {
       !isRedeliveryOff(named.redeliverPrefixes, featureLevel);
     this.#redelivers = hasPrefix || hasDefaults;
     this.#pops = [...POPS, ...(hasPrefix ? PLAIN_POPS : []), ...(hasDefaults ? JOB_POPS : [])];
+    const client = [scenario, streams.stream('job-clients'), this.#database] as const;
+    this.#jobs =
+      hasDefaults && !this.#isPool
+        ? { scheduler: new Scheduler(...client), worker: new ProxiedWorker(...client) }
+        : null;
   }
 
   start(meanMs = this.#drawInterval()): void {
@@ -114,6 +124,16 @@ export class QueueClients {
       this.#settleGone();
       if (stream.permille(400)) this.#stepProducer(stream.below(PRODUCERS));
       this.#stepConsumer(stream.below(CONSUMERS));
+      return 'again';
+    });
+    const jobs = this.#jobs;
+    if (jobs === null) return;
+    const { scheduler, streams } = this.#scenario.world;
+    const steps = { kind: QUEUE_EVENT, stream: streams.stream('job-steps') };
+    recur({ scheduler, ...steps, meanMs: JOB_INTERVAL_MS }, () => {
+      if (this.#isOver) return 'over';
+      jobs.scheduler.step();
+      jobs.worker.step();
       return 'again';
     });
   }
@@ -132,6 +152,8 @@ export class QueueClients {
     const scenario = this.#scenario;
     const consumers = this.#consumers.filter((it) => it !== null);
     for (const caller of this.#producers) caller?.disconnect();
+    this.#jobs?.scheduler.end();
+    this.#jobs?.worker.end();
     if (isLive && this.#contents() !== null) this.#judge(consumers);
     for (const { caller } of consumers) caller.disconnect();
     scenario.pass(1);
@@ -164,10 +186,15 @@ export class QueueClients {
         leaders().every((it) => it !== null && heldElements(it.store) === 0);
       scenario.check(scenario.wait(holdNothing, SETTLING), 'a pop stays held', 'delivery');
     }
-    const contents = this.#contents();
-    if (!isSettled || contents === null) return;
-    for (const id of [...contents.values()].flat()) this.check.find(id);
-    this.check.finish();
+    if (isSettled) this.#count(this.check, KEYS);
+    if (this.#jobs !== null) this.#count(this.#jobs.scheduler.check, [SCHEDULE, QUEUE]);
+  }
+
+  #count(check: ElementCheck, keys: readonly string[]): void {
+    const contents = this.#contents(keys);
+    if (contents === null) return;
+    for (const id of [...contents.values()].flat()) check.find(id);
+    check.finish();
   }
 
   /** A run may also reach the level of default redelivery on its way. */
@@ -177,21 +204,24 @@ export class QueueClients {
   }
 
   /** Null: nothing was pushed, or the read has failed. */
-  #contents(): Map<string, number[]> | null {
+  #contents(keys: readonly string[] = KEYS): Map<string, number[]> | null {
     if (this.check.pushed === 0) return null;
     const scenario = this.#scenario;
     const caller = new Caller(scenario, this.#stream.pick(scenario.reachable), 'queues');
     const contents = new Map<string, number[]>();
     scenario.wait(() => caller.isIdle || caller.isOver, { stepUs: 5_000 });
-    for (const key of caller.isIdle ? [A, B, MOVED, SORTED] : []) {
+    for (const key of caller.isIdle ? keys : []) {
       this.#select(caller);
-      caller.send([key === SORTED ? 'ZRANGE' : 'LRANGE', key, '0', '-1'], (reply) => {
-        if (reply.kind === '*') contents.set(key, elementsIn(reply));
-      });
+      caller.send(
+        [key === SORTED || key === SCHEDULE ? 'ZRANGE' : 'LRANGE', key, '0', '-1'],
+        (reply) => {
+          if (reply.kind === '*') contents.set(key, elementsIn(reply));
+        },
+      );
     }
     scenario.wait(() => caller.isIdle || caller.isOver, { stepUs: 5_000 });
     caller.disconnect();
-    return contents.size === 4 ? contents : null;
+    return contents.size === keys.length ? contents : null;
   }
 
   /** Many clients join a consumer's node, because order and early pops concern the clients of one node. */
@@ -334,7 +364,8 @@ export class QueueClients {
     const named = reply.items.length > 0 ? textOf(reply.items[0]!) : null;
     const key = [named, ...sent.words].find((it) => it?.startsWith(QUEUE_PREFIX));
     const group = scenario.groupOf(key!);
-    consumer.taken = { ids, group, sentUs: sent.sentUs };
+    // A script's job is confirmed only after the next write, and not by it.
+    if (sent.words[0] !== 'EVAL') consumer.taken = { ids, group, sentUs: sent.sentUs };
     for (const id of ids) this.check.allowRepeats(id, 1);
     if (!this.#redelivers || earlier?.group !== group) return;
     const isInTime = scenario.nowUs() - earlier.sentUs < 400 * scenario.knobs.redeliverMs;

@@ -1,5 +1,6 @@
 /**
- * A cluster without any setting repeats no job while nothing fails, and loses none while its nodes are killed.
+ * A cluster without any setting repeats no job while nothing fails, or while its nodes restart
+ * in turn. It loses none while they are killed.
  *
  * Producers and workers are real, and use one address that leads to all nodes. Sidekiq also gets scheduled jobs
  * and jobs that fail once. Celery's queue has a name of its own. RQ reads two queues, so it uses BLPOP.
@@ -13,10 +14,12 @@ import { demand } from '../harness/verdict.ts';
 import { CLIENTS } from '../redis/install.ts';
 import { startBalancer } from './balancer.ts';
 import { ask, figure, RECOVERY_MS, Runs } from './runs.ts';
+import { keepSchedulerBusy, restart, sidekiqDrops, untilQuiet } from './schedulers.ts';
 import { JobQueue, type ProgramName } from './workers.ts';
 
 const KINDS = { Sidekiq: ['job', 'later-job', 'flaky-job'], Celery: ['job'], RQ: ['job'] } as const;
 const VARIABLES = { CELERY_QUEUE: 'invoices', RQ_QUEUES: 'urgent default' };
+const KEYS = ['schedule', 'retry', 'queue:default', 'invoices', 'rq:queue:default'];
 /** Longer than a node takes to return an element whose reply it has not seen arrive. */
 const RETURN_MS = 15_000;
 /** So many plain jobs wait for each worker, so that it is busy at a kill. */
@@ -31,10 +34,13 @@ class Load {
   readonly runs: Runs;
   readonly added: string[] = [];
   readonly queue: JobQueue;
+  /** The producer adds these kinds of jobs by turns. */
+  kinds: readonly string[];
   #count = 0;
 
   constructor(queue: JobQueue) {
     this.queue = queue;
+    this.kinds = KINDS[queue.name as keyof typeof KINDS];
     this.runs = new Runs(queue);
   }
 
@@ -47,7 +53,7 @@ class Load {
   }
 
   async addOne(): Promise<void> {
-    const kinds = KINDS[this.queue.name as keyof typeof KINDS];
+    const { kinds } = this;
     const job = `${kinds[this.#count % kinds.length]}-${this.#count++}`;
     if ((await this.queue.add(job)) === null) this.added.push(job);
   }
@@ -134,6 +140,38 @@ export async function throughKills(fixture: Fixture, kills: number): Promise<str
   );
   const report = `${kills} kills. ${figures.join('. ')}`;
   demand(lost.flat().length === 0, `${report}. Lost: ${lost.flat().slice(0, 20).join(' ')}`);
+  return report;
+}
+
+export async function throughRollingRestart(fixture: Fixture): Promise<string> {
+  const cluster = await fixture.cluster();
+  const loads = await startLoads(fixture, cluster);
+  const [sidekiq, scheduled] = [loads[0]!, [] as string[]];
+  // A steady flow of scheduled jobs could keep the scheduler from ever reaching its retries.
+  sidekiq.kinds = ['job'];
+  const stops = loads.map((load) => fixture.repeat(() => load.keepBusy(), 100));
+  for (const id of cluster.ids) {
+    await Promise.all(loads.map(({ runs }) => runs.untilRun(runs.jobs.size + BACKLOG)));
+    await keepSchedulerBusy(cluster, scheduled);
+    await restart(cluster, id);
+  }
+  await Promise.all(stops.map((stop) => stop()));
+  sidekiq.added.push(...scheduled);
+  await untilQuiet(cluster, KEYS, () => {
+    for (const { runs } of loads) runs.supervise();
+    return loads.reduce((sum, { runs }) => sum + runs.total, 0);
+  });
+  const figures = loads.map(
+    ({ queue, added, missing, repeats, runs }) =>
+      `${queue.name}: ${added.length} jobs, ${missing.length} dropped or set aside after reading, ${repeats} twice, ${runs.restarts} restarts`,
+  );
+  const lost = sidekiq.missing.filter((job) => !sidekiqDrops(sidekiq.queue, job));
+  const report = figures.join('. ');
+  demand(lost.length === 0, `${report}. Lost: ${lost.slice(0, 20).join(' ')}`);
+  demand(
+    loads.every(({ repeats }) => repeats === 0),
+    report,
+  );
   return report;
 }
 

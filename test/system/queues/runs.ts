@@ -69,3 +69,9 @@ export async function ask(cluster: Cluster, id: number, ...words: Word[]): Promi
 export async function figure(cluster: Cluster, id: number, name: string): Promise<number> {
   return Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(await ask(cluster, id, 'INFO'))![1]);
 }
+
+/** Whether none of these keys exists, and nothing is held. It looks twice, because a held job may return to them. */
+export async function isDrained(cluster: Cluster, keys: readonly string[]): Promise<boolean> {
+  const isEmpty = async () => (await ask(cluster, 1, 'EXISTS', ...keys)) === '0';
+  return (await isEmpty()) && (await figure(cluster, 1, 'redeliver_held')) === 0 && isEmpty();
+}

@@ -56,22 +56,28 @@ export class Scheduler extends JobClient {
   readonly check = new ElementCheck();
   #caller: Caller | null = null;
   #hasQueues = false;
+  #isSameProcess = (): boolean => true;
   /** The job whose push has no outcome yet, and when its script was sent. */
   #taken: { readonly id: number; readonly sentUs: number } | null = null;
 
   step(): void {
     const caller = this.#caller;
     if (caller === null || caller.isOver) {
-      this.#endPush();
-      this.#caller = this.open(this.stream.pick(this.scenario.reachable), 'scheduler', () => {});
+      // A node that still runs may learn only much later that the connection has ended.
+      this.#endPush(this.#isSameProcess());
+      const { cluster, reachable } = this.scenario;
+      const node = this.stream.pick(reachable);
+      this.#caller = this.open(node, 'scheduler', () => {
+        const state = cluster.node(node)?.state;
+        this.#isSameProcess = () => cluster.node(node)?.state === state;
+      });
     } else if (caller.isOverdue) caller.connection.close(true);
     else if (caller.isIdle && this.check.pushed < JOBS_MAX) this.#schedule(caller);
   }
 
   end(): void {
     this.#caller?.connection.close(true);
-    // Its node may learn of that only after the faults have ended.
-    if (this.#taken !== null) this.check.excuse(this.#taken.id);
+    this.#endPush(true);
   }
 
   #schedule(caller: Caller): void {
@@ -103,14 +109,15 @@ export class Scheduler extends JobClient {
       commands.push(['EXEC']);
     }
     for (const words of commands) {
-      caller.send(words, words === commands.at(-1) ? () => this.#endPush() : undefined);
+      caller.send(words, words === commands.at(-1) ? () => this.#endPush(false) : undefined);
     }
   }
 
   /** A push that was slow may have reached its node only after the job had counted as delivered. */
-  #endPush(): void {
+  #endPush(mayBeSlow: boolean): void {
     const taken = this.#taken;
-    if (taken !== null && this.isPast(taken.sentUs, PUSH_SHARE)) this.check.excuse(taken.id);
+    if (taken !== null && (mayBeSlow || this.isPast(taken.sentUs, PUSH_SHARE)))
+      this.check.excuse(taken.id);
     this.#taken = null;
   }
 }

@@ -18,11 +18,14 @@ import {
   lastKey,
   someKey,
 } from '../../core/commands/row.ts';
+import { peekCollection } from '../../core/engine/collections/peek.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { LARGE_BYTES } from '../../core/engine/table/large-keys.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/range.ts';
 import {
   coversKey,
   type Definition,
+  isIndexable,
   NAME_BYTES_MAX,
 } from '../../core/features/search/definitions/definition.ts';
 import type { SearchIndexes } from '../../core/features/search/index/search-indexes.ts';
@@ -30,7 +33,7 @@ import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
-import { hasTarget, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
+import { hasTarget, isWriting, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { RecentCells } from './recent-cells.ts';
@@ -65,6 +68,22 @@ function spanningWork(
 /** The work for one byte of a document in this index. Most of that of a text is for the lists of its words. */
 const indexedByteWork = ({ attributes }: Definition): number =>
   attributes.some(({ type }) => type === 'TEXT') ? 32 * WORK.STEP : 2 * WORK.STEP;
+
+/** The work of changing a key of so many bytes in the indexes that cover it. */
+function documentWork(search: SearchIndexes, key: KeyName, bytesOf: () => number): number {
+  const start = latin1(key.source.subarray(key.at, key.at + Math.min(key.bytes, NAME_BYTES_MAX)));
+  const indexes = search.catalog.indexes.filter((index) => coversKey(index, start));
+  if (indexes.length === 0) return WORK.KEY;
+  const byteWork = indexes.reduce((sum, index) => sum + indexedByteWork(index), 0);
+  return Math.min(Math.max(search.meanWork, byteWork * bytesOf()), WORK_MAX);
+}
+
+/** A write of any type, such as DEL or SET, may take a stored document out of its indexes. */
+function removalWork(store: StoreState, key: KeyName): number {
+  const stored = key.database === 0 ? peekCollection(store, 0, key) : null;
+  if (stored === null || !isIndexable(stored.type)) return 0;
+  return documentWork(searchOf(store), key, () => stored.bytes);
+}
 
 const WORD_WORK = 16 * WORK.STEP;
 /** The work of compiling one byte of a script. */
@@ -122,7 +141,12 @@ export class Estimator {
     this.#key.database = head.database;
     const key = this.#keyAt(head.keyAt, head.keyBytes);
     const isSwap = operation === OPERATION.COMPARE_AND_SWAP;
-    const work = isSwap || operation === OPERATION.GET ? this.sizes.sizeOf(node, key) : 0;
+    let work = isSwap || operation === OPERATION.GET ? this.sizes.sizeOf(node, key) : 0;
+    const replaces = operation !== OPERATION.GET && operation !== OPERATION.INCREMENT;
+    for (let at = 0; replaces && at < node.groups.length; at++) {
+      const { store } = node.groups[at]!;
+      if (store.hooks.derived !== null) work += removalWork(store, key);
+    }
     if (operation === OPERATION.APPEND) return SLOW_PATH_WORK + this.#append(node, key, valueBytes);
     this.sizes.noteValue(node, key, valueBytes);
     const isDirect = operation === OPERATION.GET || operation === OPERATION.PUT;
@@ -132,7 +156,14 @@ export class Estimator {
   stepWork(node: RequestsView, step: TxReader, database: number): number {
     this.#key.source = step.bytes;
     this.#key.database = database;
-    if (usesKey(step.operation)) return WORK.KEY + this.#keyStepWork(node, step);
+    if (usesKey(step.operation)) {
+      let work = WORK.KEY + this.#keyStepWork(node, step);
+      for (let at = 0; at < node.groups.length; at++) {
+        const { store } = node.groups[at]!;
+        if (store.hooks.derived !== null) work += this.#stepIndexingWork(store, step);
+      }
+      return work;
+    }
     return this.#isShortScan(node, step) ? WORK.KEY * step.second : node.config.limits.openWorkMax;
   }
 
@@ -165,18 +196,23 @@ export class Estimator {
     command: Command,
     args: Arguments,
   ): number {
-    if (!INDEXED_GROUPS.includes(command.group)) return 0;
+    const mayIndex = INDEXED_GROUPS.includes(command.group);
     let work = 0;
     someKey(command, args, (_, word) => {
-      const start = latin1(args.view(word).subarray(0, NAME_BYTES_MAX));
-      const indexes = search.catalog.indexes.filter((index) => coversKey(index, start));
       const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
-      const bytes = indexes.length === 0 ? 0 : this.sizes.cellsOf(node, key).bytes + args.spanBytes;
-      const byteWork = indexes.reduce((sum, index) => sum + indexedByteWork(index), 0);
-      work += indexes.length === 0 ? WORK.KEY : Math.max(search.meanWork, byteWork * bytes);
+      const bytesOf = (): number => this.sizes.cellsOf(node, key).bytes + args.spanBytes;
+      work += mayIndex ? documentWork(search, key, bytesOf) : removalWork(search.state, key);
       return work >= WORK_MAX;
     });
     return Math.min(work, WORK_MAX);
+  }
+
+  /** A step can remove, replace or move a document. */
+  #stepIndexingWork(store: StoreState, step: TxReader): number {
+    if (!isWriting(step.operation)) return 0;
+    const work = removalWork(store, this.#keyAt(step.keyAt, step.keyBytes));
+    if (!hasTarget(step.operation)) return work;
+    return work + removalWork(store, this.#keyAt(step.valueAt, step.valueBytes));
   }
 
   release(): void {
@@ -235,7 +271,19 @@ export class Estimator {
     if ((command.flags & COMMAND.SCRIPT) === 0)
       return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
     const namedBytes = this.sizes.hasHuge(node) ? this.#largestNamed(node, args) : 0;
-    return node.scriptCosts.estimate(args, node.now, namedBytes) + WORD_WORK * args.count;
+    let work = node.scriptCosts.estimate(args, node.now, namedBytes) + WORD_WORK * args.count;
+    // Indexing follows a script, so its recent runs do not show that work.
+    for (
+      let group = 0;
+      (command.flags & COMMAND.WRITES) !== 0 && group < node.groups.length;
+      group++
+    ) {
+      const { store } = node.groups[group]!;
+      const end = store.hooks.derived === null ? 0 : Math.min(args.count, SCRIPT_WORDS_MAX);
+      for (let word = 3; word < end; word++)
+        work += removalWork(store, this.#keyAt(args.at[word]!, args.bytes[word]!));
+    }
+    return work;
   }
 
   /** Returns the size of the largest value that a script's first words name. Any argument may be a key. */

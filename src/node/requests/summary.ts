@@ -10,7 +10,7 @@
  * One pass over any of them fills the same fields. A node has one summary, so its fields are valid
  * only until the next request is read. Sending a request may read it, or others.
  *
- * 1. The intake calls `accept` once for each request, to learn its cost. A plain GET or PUT is not
+ * 1. The intake calls `accept` once for each request, to learn its cost. A plain GET or PUT is mostly not
  *    read, and nor are words that the RESP parser still holds.
  * 2. With several groups, the same pass notes the group of an ordinary request in the request's row.
  *    So most requests reach the log without another pass.
@@ -143,10 +143,13 @@ export class Summary {
     const operation = requests.operation[row]!;
     const bytes = requests.bytes[row]!;
     const base = WORK.KEY + bytes;
-    const isSmall =
+    let isSmall =
       operation === OPERATION.GET
         ? !this.#estimator.sizes.hasLarge(node)
         : operation === OPERATION.PUT && bytes < LARGE_BYTES;
+    // A PUT may replace a document of a search index.
+    for (let at = 0; operation === OPERATION.PUT && at < node.groups.length; at++)
+      isSmall &&= node.groups[at]!.store.hooks.derived === null;
     if (isSmall) return base;
     if (operation === 0) return base + localWork(node, requests, row);
     const ring = node.ring?.isSplit === true ? node.ring : null;

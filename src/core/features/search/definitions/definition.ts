@@ -121,3 +121,6 @@ export const coversKey = ({ prefixes }: Definition, key: string): boolean =>
 
 /** The code of the type of the keys that an index covers, by the word after ON. */
 export const KEY_TYPES = { HASH: TYPE.HASH, JSON: JSON_DOCUMENT.code } as const;
+
+export const isIndexable = (type: number): boolean =>
+  type === KEY_TYPES.HASH || type === KEY_TYPES.JSON;

@@ -43,7 +43,7 @@ export const MIXED_FEATURE_MUTANTS = mutantsOf('cluster', [
       {
         file: 'src/core/features/search/index/draft-search.ts',
         find: '!isIndexable(record.bytes[record.valueAt]!)',
-        replace: 'record.bytes[record.valueAt] !== TYPE.HASH',
+        replace: 'record.bytes[record.valueAt] !== KEY_TYPES.HASH',
       },
     ],
   },

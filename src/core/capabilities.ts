@@ -223,6 +223,8 @@ const FIRST_LEVELS = {
   libraryCounters: 9,
   /** A cluster that forms at this level has a hash under which chosen names do not collide. A raise does not change the hash. */
   ownHashSecrets: 9,
+  /** A document that is too large for a search index is refused, and a stored one is indexed by its other attributes. A word that is split into pieces is one word for prefixes and HIGHLIGHT. */
+  completeSearches: 9,
 };
 
 /** The first feature level that has each capability. */

@@ -205,6 +205,8 @@ export const STATUS = {
   READ_ONLY: 44,
   /** A request with the flags NO_GROWTH and FOR_MEMORY would have added data. */
   MEMORY_FULL: 45,
+  /** A key of the request is too large for one of its search indexes. */
+  DOCUMENT_TOO_LARGE: 46,
   /** A function has changed a number of its library, so the whole request has changed nothing. */
   LIBRARY_STATE_CHANGED: 47,
   /** A write of etcd's API was refused. The value tells why. */

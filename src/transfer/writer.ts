@@ -175,8 +175,8 @@ export class Upload {
       const isStaged = this.#growing?.key !== this.#to.key;
       if (isStaged && !isPassing(failure)) await Promise.allSettled([this.abandon()]);
       if (!(failure instanceof TooLarge)) throw failure;
-      // The sizes have been checked, so only the limit on indexing is left.
-      throw new TooLarge(failure.exit, tooMuchToIndex(this.#to.key));
+      // The sizes have been checked, so only the limits on indexing are left.
+      throw new TooLarge(failure.exit, tooMuchToIndex(this.#to.key, failure));
     }
   }
 
@@ -287,8 +287,8 @@ const [LEASE_SUFFIX, ASIDE_SUFFIX] = [Buffer.from(':lease'), Buffer.from(':aside
 const STAGED_IS_GONE =
   'a large key was deleted, evicted or had expired before it was complete. In a full cache, raise `maxmemory`.';
 
-const tooMuchToIndex = (key: Uint8Array): string =>
-  `TRANSACTION_TOO_LARGE: the cluster's search indexes cannot take the key ${printable(key)} in one request. Drop them with FT.DROPINDEX, and run this command again. Then create any index that is still missing, because its build can take such a key.`;
+const tooMuchToIndex = (key: Uint8Array, { message }: TooLarge): string =>
+  `${/DOCUMENT_TOO_LARGE/.exec(message) ?? 'TRANSACTION_TOO_LARGE'}: the cluster's search indexes cannot take the key ${printable(key)} in one request. Drop them with FT.DROPINDEX, and run this command again. Then create any index that is still missing, because its build can take such a key.`;
 
 const withKey = (command: Template, key: Uint8Array): Words => command.map((word) => word ?? key);
 
@@ -339,5 +339,6 @@ export function throwFailure(error: unknown): never {
     throw new TransferFailure(EXIT.UNAVAILABLE, `cannot write to the cluster: ${code} ${detail}`);
   }
   const cause = code === 'QUOTA_EXCEEDED' ? FULL : `${code} ${detail}. ${remedy}`;
-  throw new (code === 'TRANSACTION_TOO_LARGE' ? TooLarge : TransferFailure)(exit, refusal(cause));
+  const isTooLarge = code === 'TRANSACTION_TOO_LARGE' || code === 'DOCUMENT_TOO_LARGE';
+  throw new (isTooLarge ? TooLarge : TransferFailure)(exit, refusal(cause));
 }

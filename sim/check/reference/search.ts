@@ -8,6 +8,7 @@
  */
 
 import { UNMETERED } from '../../../src/core/budget/meter.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { spanOf } from '../../../src/core/commands/collection.ts';
 import { marginOf } from '../../../src/core/engine/quota/margin-size.ts';
 import { JSON_TYPE } from '../../../src/core/features/json/document.ts';
@@ -21,7 +22,11 @@ import {
   FORMAT,
 } from '../../../src/core/features/search/definitions/definition.ts';
 import type { Source } from '../../../src/core/features/search/definitions/reader.ts';
-import { analyze, type Outcome } from '../../../src/core/features/search/index/analysis.ts';
+import {
+  analyze,
+  isTooLarge,
+  type Outcome,
+} from '../../../src/core/features/search/index/analysis.ts';
 import { packedPositions } from '../../../src/core/features/search/index/blocks.ts';
 import { documentValue, headOf, KIND } from '../../../src/core/features/search/index/cells.ts';
 import {
@@ -66,10 +71,16 @@ export const isCovered = ({ prefixes, keyType }: Definition, key: string, value:
   prefixes.some((prefix) => key.startsWith(prefix));
 
 /** The fields whose deadline has passed at `time` are left out. */
-export function outcomeOf(definition: Definition, value: Value, time: number): Outcome {
+export function outcomeOf(
+  definition: Definition,
+  value: Value,
+  time: number,
+  level: number,
+): Outcome {
   const source: Source = {
     stemmers: snowball,
     seed: '',
+    level,
     json: () => bytesOf((value as DocumentModel).text),
     field(name) {
       const { stored, deadlines } = value as HashValue;
@@ -86,8 +97,9 @@ function bytesOfKey(key: string, outcome: Outcome, listed: Set<string> | null): 
   if (outcome === null) return 0;
   if (typeof outcome === 'string') return CELL_BYTES + key.length + outcome.length;
   let bytes = CELL_BYTES + key.length + 4 + (CELL_BYTES + 4 + documentValue(key, outcome).length);
+  if (outcome.failure !== null) bytes += CELL_BYTES + key.length + outcome.failure.length;
   for (const [term, value] of outcome.terms) {
-    if (listed === null || term[0] === KIND.NUMBER) {
+    if (listed === null || term[0] === KIND.NUMBER || outcome.leftOut.has(term)) {
       bytes += CELL_BYTES - 1 + term.length + 4 + value.length;
       continue;
     }
@@ -110,11 +122,15 @@ export class ReferenceSearch {
   /** By the head of an index. A new one has no entry. */
   readonly #progress = new Map<string, Progress>();
   /** By an index, and by the number of attributes with which it holds a key. */
-  readonly #outcomes = new WeakMap<Definition, WeakMap<Model, Outcome[]>>();
+  #outcomes = new WeakMap<Definition, WeakMap<Model, Outcome[]>>();
+  /** By the head of an index, the keys that wait since the raise to level 9, with their values and failures then. */
+  readonly #waiting = new Map<string, Map<string, { value: Value; failure: string }>>();
+  #level: number;
   #bytes = 0;
 
-  constructor(keys: KeySpace) {
+  constructor(keys: KeySpace, level: number) {
     this.#keys = keys;
+    this.#level = level;
   }
 
   /** Brings the key space's logical bytes up to date. */
@@ -130,17 +146,66 @@ export class ReferenceSearch {
   }
 
   /** The same between requests, when nothing can be undone. It forgets the builds of dropped indexes. */
-  settle(): void {
+  settle(level: number): void {
     const { indexes } = this.#catalog();
     const old = firstPlain(this.#catalog());
     const heads = [...indexes, ...(old ? [packedFormOf(old)] : [])].map(headOf);
     for (const head of this.#progress.keys())
       if (!heads.includes(head)) this.#progress.delete(head);
+    for (const head of this.#waiting.keys()) if (!heads.includes(head)) this.#waiting.delete(head);
     for (const index of [...indexes, ...(old ? [packedFormOf(old)] : [])]) {
+      if (this.#level < SINCE.completeSearches && level >= SINCE.completeSearches)
+        this.#listOversized(index);
       if (this.#progress.has(headOf(index)))
         this.#progress.set(headOf(index), this.#progressOf(index));
     }
+    if (level !== this.#level) this.#outcomes = new WeakMap();
+    this.#level = level;
     this.recount();
+  }
+
+  #listOversized(index: Definition): void {
+    const waiting = new Map<string, { value: Value; failure: string }>();
+    for (const [key, { value }] of this.#keys.databases[0]!) {
+      const failure = this.#heldOutcome(index, key, value);
+      if (isTooLarge(failure)) waiting.set(key, { value, failure });
+    }
+    this.#waiting.set(headOf(index), waiting);
+  }
+
+  /** Makes the first waiting key a partial document, if the quota has room. False: none waits. */
+  waitingStep(): boolean {
+    const waiting = [...this.#waiting.values()].find(({ size }) => size > 0);
+    if (waiting === undefined) return false;
+    waiting.delete([...waiting.keys()].sort()[0]!);
+    this.recount();
+    return true;
+  }
+
+  /** Whether a write that replaces `old` makes an attribute too large, or changes one that is. */
+  refuses(key: string, old: Value | null): boolean {
+    const value = this.#keys.databases[0]!.get(key)?.value;
+    if (this.#level < SINCE.completeSearches || value === undefined || value === old) return false;
+    const leftOutIn = (outcome: Outcome) =>
+      typeof outcome === 'string' ? undefined : outcome?.leftOut;
+    return this.#catalog().indexes.some((index) => {
+      if (!isCovered(index, key, value)) return false;
+      const now = leftOutIn(this.#outcomeOf(index, value as Model, index.attributes.length)) ?? [];
+      return [...now].some(
+        ([term, hash]) =>
+          old === null || leftOutIn(this.#heldOutcome(index, key, old))?.get(term) !== hash,
+      );
+    });
+  }
+
+  /** What the index has for the key with this value. */
+  #heldOutcome(index: Definition, key: string, value: Value): Outcome {
+    if (!isCovered(index, key, value)) return null;
+    const waiting = this.#waiting.get(headOf(index))?.get(key);
+    if (waiting?.value === value) return waiting.failure;
+    const { built, passed, ahead } = this.#progressOf(index);
+    const count = this.#upperOf(key) < built ? passed : ahead;
+    return count === 0 ? null : this.#outcomeOf(index, value as Model, count);
   }
 
   get isBuilding(): boolean {
@@ -196,16 +261,15 @@ export class ReferenceSearch {
   }
 
   #bytesOf(index: Definition): number {
-    const { built, passed, ahead } = this.#progressOf(index);
+    const { passed, ahead } = this.#progressOf(index);
     const isPacked = index.format === FORMAT.PACKED;
     const listed = isPacked ? new Set<string>() : null;
     let bytes = CELL_BYTES + (isPacked || ahead > 0 || passed < index.attributes.length ? 56 : 24);
     for (const [{ value }, { database, key }] of this.#keys.collections) {
-      if (database !== 0 || !isCovered(index, key, value)) continue;
-      const count = this.#upperOf(key) < built ? passed : ahead;
-      if (count > 0)
-        bytes += bytesOfKey(key, this.#outcomeOf(index, value as Model, count), listed);
+      if (database === 0) bytes += bytesOfKey(key, this.#heldOutcome(index, key, value), listed);
     }
+    for (const key of this.#waiting.get(headOf(index))?.keys() ?? [])
+      bytes += CELL_BYTES + 1 + key.length;
     return bytes;
   }
 
@@ -236,6 +300,7 @@ export class ReferenceSearch {
       { ...index, attributes: index.attributes.slice(0, count) },
       value,
       0,
+      this.#level,
     );
     return outcomes[count];
   }

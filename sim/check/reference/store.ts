@@ -29,6 +29,7 @@ import {
   SEARCH_RECORD,
   type StoredKey,
   VALUE_BYTES_MAX,
+  type Value,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
 import { databaseOf, isValidCommand, settingsAfter, ticketKeyOf } from './operands.ts';
@@ -86,7 +87,7 @@ export class ReferenceStore {
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);
     this.etcd = new ReferenceEtcd(this, expiredPerEntryMax);
-    this.search = new ReferenceSearch(this.keys);
+    this.search = new ReferenceSearch(this.keys, settings.featureLevel);
     this.group = group;
     const ring = ringOf(settings);
     this.owns = ring.isSplit ? (key) => ring.ownerOf(bytesOf(key), 0, key.length) === group : null;
@@ -129,11 +130,12 @@ export class ReferenceStore {
     const draft = new Draft(this);
     buildStep(draft, this.keys, this.#expiredPerEntryMax);
     if (draft.isChanged) this.revision++;
-    this.search.settle();
+    this.search.settle(this.settings.featureLevel);
     const room =
       this.#copyRoom() ?? this.etcd.ceilingOfOthers(limitOf(this)) - this.keys.logicalBytes;
-    const isReplaced = !lacksMemory && !this.search.isBuilding && this.#rebuildStep();
-    if (room > 0 && !lacksMemory) this.search.buildStep(this.#expiredPerEntryMax);
+    const mayIndex = !lacksMemory && !(room > 0 && this.search.waitingStep());
+    const isReplaced = mayIndex && !this.search.isBuilding && this.#rebuildStep();
+    if (room > 0 && mayIndex) this.search.buildStep(this.#expiredPerEntryMax);
     this.etcd.endEntry();
     return draft.isChanged || isReplaced;
   }
@@ -262,7 +264,7 @@ export class ReferenceStore {
 
   #run(command: TextCommand): Answer {
     const { operation, value } = command;
-    this.search.settle();
+    this.search.settle(this.settings.featureLevel);
     switch (operation) {
       case OPERATION.TRANSACTION: {
         if (this.isRestoring) return RESTORING;
@@ -326,6 +328,15 @@ export class ReferenceStore {
     return result;
   }
 
+  /** A copy takes whatever its source has accepted. */
+  #isOversized({ replaced }: Draft): boolean {
+    const firsts = new Map<string, Value | null>();
+    for (const { database, key, old } of replaced)
+      if (database === 0 && !firsts.has(key)) firsts.set(key, old?.value ?? null);
+    const isRefused = [...firsts].some(([key, old]) => this.search.refuses(key, old));
+    return isRefused && this.#copyRoom() === null;
+  }
+
   /** Undoes the changes if they, their result or a script exceed a limit. */
   #withinLimits(draft: Draft, run: () => Answer, growthRefusal: number | null = null): Answer {
     this.search.recount();
@@ -335,6 +346,7 @@ export class ReferenceStore {
     try {
       const result = run();
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
+      if (this.#isOversized(draft)) throw new Stopped(STATUS.DOCUMENT_TOO_LARGE);
       if (draft.isChanged) this.search.recount();
       const { libraryBytes } = draft.request;
       const added = this.#keyBytes() + libraryBytes - before;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { DOCUMENT_MAX } from '../../core/features/search/index/collector.ts';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { accountOf } from '../../transfer/account.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
@@ -105,4 +106,24 @@ test('a restore and an undo bring back synonyms, but add none to another index o
   expect(await undoAfter()).toEqual(dump);
   expect(await undoAfter(LINES[0]!)).toEqual(dump);
   expect(await undoAfter('FT.CREATE books SCHEMA other TEXT')).toEqual(new Map());
+});
+
+test('a restore and the undo of a flush take an oversized document, which an existing index refuses', async () => {
+  const source = await LoneNode.boot();
+  const long = 'x'.repeat(DOCUMENT_MAX.WORD_BYTES + 1);
+  await source.run(`HSET book:1 t red body ${long}`, `${LINES[0]} body TEXT`);
+  const target = await LoneNode.boot();
+  const plan = await source.backUp();
+  await target.restore(plan);
+  expect(await found(target, 'books')).toBe(1);
+  async function undoAfter(line: string): Promise<string> {
+    await source.run(line);
+    const choices = { database: null, overwrites: false, isDryRun: false, move: null };
+    const job = { plan, progress: new Transcript(), target: new Target(source.client) };
+    await restoreMatching({ ...job, pattern: Buffer.from('*'), ...choices });
+    return job.progress.lines.join();
+  }
+  await undoAfter('FLUSHALL');
+  expect(await found(source, 'books')).toBe(1);
+  expect(await undoAfter('DEL book:1')).toMatch(/book:1.*DOCUMENT_TOO_LARGE.*FT.DROPINDEX/);
 });

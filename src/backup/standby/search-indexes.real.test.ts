@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { DOCUMENT_MAX } from '../../core/features/search/index/collector.ts';
 import { LoneNode } from '../testing/backup-stage.ts';
 import { start, TIMEOUT_MS } from '../testing/standby-stage.ts';
 import { cutOverFrom } from './switch-over.ts';
@@ -59,4 +60,17 @@ test('a standby stops at an index that would span its groups, and names it', asy
   await source.run('FT.CREATE books PREFIX 1 book: SCHEMA t TAG');
   await expect(follow()).rejects.toThrow(/cannot hold the search index books .* several groups/);
   expect(await target.run('SET k v')).toBe('OK');
+});
+
+test('a standby takes a document that its source holds in part, and refuses one after the cut-over', async () => {
+  const { source, target, progress, sides, follow, differences, ended } = await start(1, 3);
+  const long = 'x'.repeat(DOCUMENT_MAX.WORD_BYTES + 1);
+  await source.run(`HSET {a}:1 t red body ${long}`, `${create('a')} body TEXT`);
+  await follow();
+  await source.run('HSET {a}:1 t blue');
+  expect(await differences()).toEqual([]);
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
+  expect(await target.run('FT.TAGVALS {a}i t')).toEqual(await source.run('FT.TAGVALS {a}i t'));
+  await expect(target.run('COPY {a}:1 {a}:2')).rejects.toThrow('DOCUMENT_TOO_LARGE');
 });

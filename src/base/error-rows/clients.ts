@@ -99,6 +99,11 @@ export const REQUESTS = {
     'The request exceeds 16 MiB, its result 15 MiB, the data that it writes or lists 128 MiB, the memory that `request-memory` allows, or the limit on its work for search indexes.',
     'Split it into several requests. If the nodes have got more memory, raise `request-memory`.',
   ),
+  DOCUMENT_TOO_LARGE: notApplied(
+    EXIT.ERROR,
+    'A hash or JSON document would be too large for a search index that covers its key, for example with more than 65,536 different words. The request changed nothing.',
+    'Split the document over several keys, or keep the large value in a field that is not indexed. docs/reference/limits.md has the limits of one document.',
+  ),
   SCRIPT_WORK_LIMIT: notApplied(
     EXIT.ERROR,
     'A script exceeded its budget of work. The request changed nothing.',

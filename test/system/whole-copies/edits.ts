@@ -4,7 +4,7 @@ import type { Edit } from '../../../sim/mutants/mutant.ts';
 
 /** The elements in a page of a collection, and the keys in a page of a scan. */
 export const PAGE = 48;
-/** A document with more different words stays out of its index. */
+/** A document with more different words is refused, or indexed in part if it was there first. */
 export const TERMS_MAX = 400;
 /** In a cold seed, values of this size leave the memory of nodes and tools. */
 export const COLD_BYTES_MIN = 8;
@@ -13,7 +13,7 @@ export const COLD_BYTES_MIN = 8;
 const LIMITS: readonly (readonly [file: string, name: string, usual: string, small: string | number])[] = [
   ['core/features/search/index/update.ts', 'REQUEST_WORK_MAX = ', '4 * 2 ** 30', '2 ** 20'],
   ['core/features/search/index/update.ts', 'STEP_WORK_MAX = ', '16 * 2 ** 20', '2 ** 17'],
-  ['core/features/search/index/analysis.ts', 'TERMS: ', '65_536', TERMS_MAX],
+  ['core/features/search/index/collector.ts', 'TERMS: ', '65_536', TERMS_MAX],
   // A search keeps its usual limit, so that it can read an index whose build waits.
   ['core/features/search/index/overlay.ts', 'WORK_PER_BYTE = ', 'REQUEST_WORK_MAX / TX_WORK_BYTES_MAX', 32],
   ['core/features/bloom/chunks.ts', 'CHUNK_BLOCKS_MAX = ', '512', 16],

@@ -130,12 +130,10 @@ async function fillSearch(pen: Pen): Promise<void> {
   const { stream, store } = pen;
   const long = (n: number): Words => ['HSET', `{a}long:${n}`, 'text', longText(TERMS_MAX - 100, n)];
   await pen.sendAll(...CREATIONS, ...Array.from({ length: 20 }, () => changeOfDocument(stream)));
-  await pen.sendAll(...[0, 1, 2, 3].map(long), [
-    'HSET',
-    '{a}huge',
-    'text',
-    longText(TERMS_MAX + 1),
-  ]);
+  await pen.sendAll(...[0, 1, 2, 3].map(long));
+  // An index takes such a document only if it was there first.
+  await pen.send(['HSET', '{a}huge:1', 'tags', 'green', 'body', longText(TERMS_MAX + 1)]);
+  await pen.send('FT.CREATE {a}huge PREFIX 1 {a}huge: SCHEMA body TEXT tags TAG');
   await pen.transact([4, 5, 6, 7].map(long));
   await pen.send(`FT.ALIASUPDATE ${ALIASES[0]} {a}hashes`);
   await pen.send('FT.SYNUPDATE {a}hashes colors Green blue');
@@ -143,8 +141,8 @@ async function fillSearch(pen: Pen): Promise<void> {
     await pen.send(
       `FT.CREATE {a}later${n} PREFIX 1 {a}long: SCORE 0.5 LANGUAGE german LANGUAGE_FIELD lang STOPWORDS 1 w9 SCHEMA text TEXT WEIGHT 2 NOSTEM`,
     );
-  const info = await pen.send('FT.INFO {a}hashes');
-  if (Array.isArray(info) && JSON.stringify(info).includes('{a}huge'))
+  const info = await pen.send('FT.INFO {a}huge');
+  if (Array.isArray(info) && JSON.stringify(info).includes('{a}huge:1'))
     store.notes.limits.add('the words of one document');
 }
 

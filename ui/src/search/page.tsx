@@ -92,7 +92,9 @@ function Figures({ figures }: Pick<SearchIndex, 'figures'>) {
   return (
     <>
       <td>{count(figures.documents)}</td>
-      <td title="Keys with a value of the wrong type">{count(figures.failures)}</td>
+      <td title="Keys with a value of the wrong type, or with one that is too large for the index">
+        {count(figures.failures)}
+      </td>
       <td>{size(figures.bytes)}</td>
     </>
   );

@@ -14,8 +14,8 @@ import {
   formatAt,
 } from '../../../../src/core/features/search/definitions/definition.ts';
 import { readDefinition } from '../../../../src/core/features/search/definitions/schema.ts';
-import type { Analysis } from '../../../../src/core/features/search/index/analysis.ts';
 import { tagsStart, unescaped } from '../../../../src/core/features/search/index/cells.ts';
+import type { Analysis } from '../../../../src/core/features/search/index/collector.ts';
 import { ringOf } from '../../../../src/core/router/ring.ts';
 import { textIn } from '../commands.ts';
 import type { Draft } from '../draft.ts';
@@ -55,7 +55,9 @@ function documentsOf(draft: Draft, index: Definition): Map<string, Analysis> {
   const documents = new Map<string, Analysis>();
   for (const key of draft.keysWith('', 0)) {
     const { value } = draft.find(key, 0)!;
-    const outcome = isCovered(index, key, value) ? outcomeOf(index, value, draft.time) : null;
+    const outcome = isCovered(index, key, value)
+      ? outcomeOf(index, value, draft.time, draft.level)
+      : null;
     if (outcome !== null && typeof outcome !== 'string') documents.set(key, outcome);
   }
   return documents;

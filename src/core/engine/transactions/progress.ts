@@ -18,6 +18,8 @@ export const RUN = {
   FAILED: 5,
   /** A function has changed a number of its library. */
   COUNTED: 6,
+  /** The derived data cannot take one of the request's keys. */
+  DOCUMENT_TOO_LARGE: 7,
 } as const;
 
 export class Progress {

@@ -124,6 +124,7 @@ export function updateDerived(state: StoreState): number {
 export function mayCommit(state: StoreState, run: number, lane: ResultLane): boolean {
   const { draft, progress, rows } = state.scratch.transaction;
   if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+  else if (run === RUN.DOCUMENT_TOO_LARGE) lane.push(STATUS.DOCUMENT_TOO_LARGE, 0, NONE, 0, 0);
   else if (run === RUN.FAILED) lane.push(rows.status, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);

@@ -17,7 +17,7 @@ export const SEARCH_FEATURE: Feature = {
       ...postponed.hooks,
       ...((search.isUsed || search.request !== null) && { derived: search }),
       ...(search.isUsed && {
-        settingsSet: () => search.followLevel(),
+        settingsSet: (_, before) => search.followLevel(before?.featureLevel ?? 0),
         background(_, budget) {
           postponed.forgetIdle();
           vectors.doBackground(search.catalog.indexes, budget);

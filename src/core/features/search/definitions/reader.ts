@@ -66,6 +66,8 @@ export interface Source {
   readonly stemmers: Stemmers;
   /** The secret seed of that store's tables, in hex digits. */
   readonly seed: string;
+  /** That store's feature level. */
+  readonly level: number;
   /** For JSON: the document's text. */
   json(): Uint8Array;
   /** For a hash: one field. Null: it is missing. */

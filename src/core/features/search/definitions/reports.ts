@@ -181,6 +181,8 @@ export function* tagValues(args: Arguments, keys: KeySpace, out: RespWriter): Jo
   if (attribute.type !== 'TAG') return out.error('Not a tag field');
   const index = yield* openIndex(keys, definition);
   if (typeof index === 'string') return out.error(index);
+  const error = index.whyPartial(attribute, keys);
+  if (error !== null) return out.error(error);
   const { mark } = out;
   let count = 0;
   for (const tag of index.tags(attribute, '')) {

@@ -23,6 +23,7 @@ import {
   type Node,
   parsePath,
   select,
+  treeOf,
 } from '../../json/public.ts';
 import { readingWork } from '../../zsets/public.ts';
 import { type Language, languageNamed } from '../text/languages.ts';
@@ -48,12 +49,17 @@ const EXPECTED = {
   GEO: 'a place, written as longitude,latitude',
 };
 
+const WRONG_TYPE = 'The value of the attribute';
+
+/** Any other reason why a key cannot be indexed is a limit that it exceeds. */
+export const isWrongType = (reason: string): boolean => reason.startsWith(WRONG_TYPE);
+
 function wrongType({ name, type, vector }: Attribute): string {
   const expected =
     type === 'VECTOR'
       ? `a vector of ${vector!.dimensions} ${vector!.type} elements`
       : EXPECTED[type];
-  return `The value of the attribute '${name}' is not ${expected}`;
+  return `${WRONG_TYPE} '${name}' is not ${expected}`;
 }
 
 /** Only a cache. */
@@ -123,13 +129,25 @@ function valueInText({ type, vector }: Attribute, text: Span, meter: Meter): Val
   return type === 'VECTOR' ? new Uint8Array(viewOf(text)) : latin1(viewOf(text));
 }
 
-export function valuesInField(attribute: Attribute, field: Span | null, meter: Meter): Values {
+/** Null: the index is one of hashes. */
+export function* treeIn({ keyType }: Definition, source: Source, meter: Meter) {
+  return keyType === 'JSON' ? yield* treeOf(spanOf(source.json()), meter) : null;
+}
+
+export function* valuesOf(
+  attribute: Attribute,
+  source: Source,
+  tree: JsonTree | null,
+  meter: Meter,
+): Job<Values> {
+  if (tree !== null) return yield* valuesInJson(attribute, tree);
+  const field = source.field(attribute.identifier);
   if (field === null) return null;
   const value = valueInText(attribute, field, meter);
   return value === null ? wrongType(attribute) : [value];
 }
 
-export function* valuesInJson(attribute: Attribute, tree: JsonTree): Job<Values> {
+function* valuesInJson(attribute: Attribute, tree: JsonTree): Job<Values> {
   const matches = yield* orRefusal(select(tree, pathOf(attribute).steps));
   if (typeof matches === 'string') return matches;
   if (matches.length === 0) return null;

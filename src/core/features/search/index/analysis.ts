@@ -1,74 +1,38 @@
 /**
- * Turns a key into the terms under which an index lists it. The result depends only on the definition
- * and the key's content. Stored indexes depend on these rules, so they never change.
+ * Turns a key into the terms under which an index lists it. The result depends only on the definition,
+ * the key's content and the feature level. Stored indexes depend on these rules, so they never change.
+ *
+ * 1. A value of the wrong type keeps the key out of the index.
+ * 2. Below feature level 9, so does a document beyond the limits of collector.ts.
+ * 3. From level 9, such a document is *partial*. In the order of the schema, each attribute with which it
+ *    would exceed a limit is left out, and has a LEFT_OUT term instead.
  */
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
-import { spanOf } from '../../../commands/collection.ts';
-import type { Stemmers } from '../../../commands/stemmers.ts';
-import { treeOf } from '../../json/public.ts';
-import {
-  type Attribute,
-  type Definition,
-  FORMAT,
-  isStopWord,
-  wordRulesOf,
-} from '../definitions/definition.ts';
-import type { Source, Vectors } from '../definitions/reader.ts';
-import { languageOf, type Value, valuesInField, valuesInJson } from '../definitions/values.ts';
-import { indexedStemOf, type Language, SNOWBALL_WORK } from '../text/languages.ts';
-import { SOUND_WORK, soundOf } from '../text/sounds.ts';
-import { tagsOf } from '../text/tags.ts';
-import { TEXT_BYTE_WORK, Words, wordEnd } from '../text/words.ts';
-import { vectorQuotaBytes } from '../vectors/elements.ts';
-import {
-  type DocumentSizes,
-  escaped,
-  KIND,
-  missingTerm,
-  numberTerm,
-  Positions,
-  tagsStart,
-  textTerm,
-} from './cells.ts';
+import { SINCE } from '../../../capabilities.ts';
+import { type Attribute, type Definition, FORMAT } from '../definitions/definition.ts';
+import type { Source } from '../definitions/reader.ts';
+import { isWrongType, languageOf, treeIn, valuesOf } from '../definitions/values.ts';
+import { FINGERPRINT_BYTES, leftOutTerm } from './cells.ts';
+import { type Analysis, Collector, DOCUMENT_MAX, NONE_LEFT_OUT } from './collector.ts';
 import { fingerprintOf, HASH_BYTES } from './fingerprints.ts';
 
-/** A document beyond one of these limits is left out of the index, and counts as a failure. */
-export const DOCUMENT_MAX = {
-  TERMS: 65_536,
-  TERM_BYTES: 4 * 1024 * 1024,
-  /** One word or tag as it is written. Folding its case cannot pause. */
-  WORD_BYTES: 256 * 1024,
-  /** Words with their repetitions, and 100 for each text. */
-  POSITIONS: 1_000_000,
-  VECTOR_BYTES: 64 * 1024 * 1024,
-  /** What parsing it, following the paths and splitting the values count. That count never changes. */
-  WORK: 512 * 1024 * 1024,
-} as const;
-
-/** The positions between two texts of one attribute, so that no phrase matches across them. */
-const TEXT_GAP = 100;
-const U32_MAX = 0xffff_ffff;
-/** The work of one word or tag, beside that of its bytes. */
-const TERM_WORK = 2 * WORK.CELL;
 /** The work of looking for an attribute's value. */
 const ATTRIBUTE_WORK = WORK.KEY;
 const TOO_MUCH_WORK =
   'Reading the attributes of the document takes too much work. Index fewer or simpler paths, or less text';
-const LONG_TERM = `${DOCUMENT_MAX.WORD_BYTES} bytes in one word or tag`;
-const NO_VECTORS: readonly Uint8Array[] = [];
-const NO_ANALYSIS = { terms: new Map(), vectors: [], length: 0, frequencyMax: 0, vectorBytes: 0 };
-
-export interface Analysis extends DocumentSizes {
-  /** From each term to the value of its cell. Words, stems and sounds come last. */
-  readonly terms: ReadonlyMap<string, string>;
-  readonly vectors: Vectors;
-  /** In a PACKED index, the document's hashes (fingerprints.ts) and MODEST or LARGE. Otherwise it is empty. */
-  readonly fingerprint: string;
-  /** What is as it was in the stored document, and so is missing from the fields above. */
-  readonly kept: 'nothing' | 'texts' | 'all';
-}
+const NO_ANALYSIS = {
+  terms: new Map(),
+  vectors: [],
+  length: 0,
+  frequencyMax: 0,
+  vectorBytes: 0,
+  leftOut: NONE_LEFT_OUT,
+  failure: null,
+};
+/** After so much work on a partial document, the attributes that have not fitted yet are all left out. */
+const PARTIAL_WORK_MAX = 4 * DOCUMENT_MAX.WORK;
 
 /**
  * A modest document takes at most half of each limit. So its stored texts and any modest analysis of its
@@ -76,14 +40,21 @@ export interface Analysis extends DocumentSizes {
  */
 const MODEST = '\x01';
 const LARGE = '\x00';
+/** The fingerprint of a partial document. It matches no content, so every write analyzes the document again. */
+const PARTIAL = LARGE.repeat(FINGERPRINT_BYTES);
 
 /** A string says why the key cannot be indexed. Null: the key is missing, or of another type. */
 export type Outcome = Analysis | string | null;
 
+export const isTooLarge = (outcome: Outcome): outcome is string =>
+  typeof outcome === 'string' && !isWrongType(outcome);
+
 /** Passes the work on, and is also due once the document has exceeded its limit. */
 class DocumentMeter implements Meter {
   isExceeded = false;
-  #work = 0;
+  work = 0;
+  /** The position of the attribute that is being read, or that has exceeded the limit. -1: none has begun. */
+  position = -1;
   readonly #outer: Meter;
 
   constructor(outer: Meter) {
@@ -91,13 +62,27 @@ class DocumentMeter implements Meter {
   }
 
   spend(work: number): void {
-    this.#work += work;
-    this.isExceeded = this.#work > DOCUMENT_MAX.WORK;
+    this.work += work;
+    this.isExceeded = this.work > DOCUMENT_MAX.WORK;
     this.#outer.spend(work);
   }
 
+  begin({ position }: Attribute): void {
+    if (!this.isExceeded) this.position = position;
+    this.spend(ATTRIBUTE_WORK);
+  }
+
+  /** Runs a job that uses this meter, and ends it at the limit. */
+  *limited(job: Job<Analysis | string>): Job<Analysis | string> {
+    for (let step = job.next(); !this.isExceeded; step = job.next()) {
+      if (step.done === true) return step.value;
+      yield;
+    }
+    return TOO_MUCH_WORK;
+  }
+
   get isModest(): boolean {
-    return 2 * this.#work <= DOCUMENT_MAX.WORK;
+    return 2 * this.work <= DOCUMENT_MAX.WORK;
   }
 
   get isDue(): boolean {
@@ -117,13 +102,12 @@ export function* analyze(
 ): Job<Outcome> {
   if (source === null) return null;
   const meter = new DocumentMeter(outer);
-  const job = collect(definition, source, meter, stored);
-  for (let step = job.next(); !meter.isExceeded; step = job.next()) {
-    if (step.done !== true) yield;
-    else if (stored === '' || isConclusive(step.value)) return step.value;
-    else break;
-  }
-  return stored === '' ? TOO_MUCH_WORK : yield* analyze(definition, source, outer);
+  const outcome = yield* meter.limited(collect(definition, source, meter, stored));
+  if (stored !== '' && stored !== PARTIAL && !isConclusive(outcome))
+    return yield* analyze(definition, source, outer);
+  if (!isTooLarge(outcome) || source.level < SINCE.completeSearches) return outcome;
+  const part = yield* analyzePart(definition, source, outer, meter.position);
+  return typeof part === 'string' || part.leftOut.size === 0 ? part : { ...part, failure: outcome };
 }
 
 /** False: an analysis that leaves nothing out may reach a limit, or another one first. */
@@ -136,8 +120,8 @@ function* collect(
   source: Source,
   meter: DocumentMeter,
   stored: string,
-): Job<Outcome> {
-  const tree = definition.keyType === 'JSON' ? yield* treeOf(spanOf(source.json()), meter) : null;
+): Job<Analysis | string> {
+  const tree = yield* treeIn(definition, source, meter);
   const language = yield* languageOf(definition, source, tree);
   const isPlain = definition.format === FORMAT.PLAIN;
   const hashes = isPlain ? '' : yield* fingerprintOf(definition, { source, tree, language }, meter);
@@ -150,14 +134,11 @@ function* collect(
   const collector = new Collector(definition, meter, source.stemmers, language);
   for (const attribute of definition.attributes) {
     if (attribute.flags.has('NOINDEX')) continue;
-    meter.spend(ATTRIBUTE_WORK);
+    meter.begin(attribute);
     const isKept = keepsTexts && attribute.type === 'TEXT';
     if (isKept && !attribute.flags.has('INDEXMISSING')) continue;
     if (meter.isDue) yield;
-    const values =
-      tree === null
-        ? valuesInField(attribute, source.field(attribute.identifier), meter)
-        : yield* valuesInJson(attribute, tree);
+    const values = yield* valuesOf(attribute, source, tree, meter);
     if (typeof values === 'string') return values;
     if (!isKept || values === null) yield* collector.add(attribute, values);
     if (collector.excess !== null) return `The document has more than ${collector.excess}`;
@@ -166,205 +147,52 @@ function* collect(
   return collector.analysis(isPlain ? '' : hashes + size, keepsTexts ? 'texts' : 'nothing');
 }
 
-function hasLongWord(text: string): boolean {
-  for (let at = 0; text.length - at > DOCUMENT_MAX.WORD_BYTES; at++) {
-    const end = wordEnd(text, at);
-    if (end - at > DOCUMENT_MAX.WORD_BYTES) return true;
-    at = end;
-  }
-  return false;
+/** A partial document lacks the attributes at these positions, and all from `end` on. */
+interface Cut {
+  readonly positions: Set<number>;
+  end: number;
 }
 
-function hasLongTag(value: string, separator: string): boolean {
-  for (let at = 0; value.length - at > DOCUMENT_MAX.WORD_BYTES; at++) {
-    const end = separator === '' ? -1 : value.lastIndexOf(separator, at + DOCUMENT_MAX.WORD_BYTES);
-    if (end < at) return true;
-    at = end;
+/** Rule 3. `first` is the position at which the whole document has exceeded a limit, or -1. */
+function* analyzePart(definition: Definition, source: Source, outer: Meter, first: number) {
+  const cut: Cut = { positions: new Set([first]), end: definition.attributes.length };
+  for (let work = 0; ;) {
+    const meter = new DocumentMeter(outer);
+    const outcome = yield* meter.limited(collectPart(definition, source, meter, cut));
+    if (!isTooLarge(outcome)) return outcome;
+    work += meter.work;
+    const { position } = meter;
+    const isFinal = position < 0 || cut.positions.has(position) || work > PARTIAL_WORK_MAX;
+    if (isFinal) cut.end = Math.max(0, position);
+    else cut.positions.add(position);
   }
-  return false;
 }
 
-/** The format of level 7 looks for a long word before it splits a text, and counts no work for the text then. */
-const hasLongTerm = ({ type, separator }: Attribute, value: string, isPlain: boolean): boolean =>
-  type === 'TAG' ? hasLongTag(value, separator) : isPlain && hasLongWord(value);
-
-interface Word {
-  readonly positions: Positions;
-  /** These two are undefined until an attribute asks for them. */
-  stem: string | null | undefined;
-  sound: string | null | undefined;
-}
-
-class Collector {
-  /** The limit that the document exceeds. Nothing more is added then. */
-  excess: string | null = null;
-  readonly #definition: Definition;
-  readonly #meter: Meter;
-  readonly #stemmers: Stemmers;
-  readonly #language: Language;
-  readonly #isPlain: boolean;
-  readonly #terms = new Map<string, string>();
-  readonly #words = new Map<string, Word>();
-  readonly #stems = new Map<string, Positions>();
-  readonly #sounds = new Map<string, Positions>();
-  readonly #vectors: (readonly Uint8Array[])[];
-  #termCount = 0;
-  #termBytes = 0;
-  #vectorBytes = 0;
-  #position = 0;
-  #length = 0;
-
-  constructor(definition: Definition, meter: Meter, stemmers: Stemmers, language: Language) {
-    this.#stemmers = stemmers;
-    this.#language = language;
-    this.#isPlain = definition.format === FORMAT.PLAIN;
-    this.#definition = definition;
-    this.#meter = meter;
-    this.#vectors = definition.attributes.map(() => NO_VECTORS);
-  }
-
-  *add(attribute: Attribute, values: readonly Value[] | null): Job {
-    const meter = this.#meter;
-    if (values === null && attribute.flags.has('INDEXMISSING'))
-      this.#addTerm(missingTerm(attribute));
-    if (values === null) return;
-    if (attribute.vector !== null) return this.#addVectors(attribute, values as Uint8Array[]);
-    let gap = 0;
-    for (const value of values) {
-      this.#position += gap;
-      if (attribute.type === 'TEXT') gap = TEXT_GAP;
-      if (typeof value === 'number' || typeof value === 'bigint') {
-        this.#addTerm(numberTerm(attribute, this.#isPlain ? Number(value) : value));
-      } else if (hasLongTerm(attribute, value as string, this.#isPlain)) this.excess = LONG_TERM;
-      else if (attribute.type === 'TAG') yield* this.#addTags(attribute, value as string);
-      else yield* this.#addText(attribute, value as string);
-      if (this.excess !== null) return;
-      meter.spend(TERM_WORK);
-      if (meter.isDue) yield;
+/** The value of a LEFT_OUT term is a hash of the attribute's values, so that a write can tell whether it has changed them. */
+function* collectPart(definition: Definition, source: Source, meter: DocumentMeter, cut: Cut) {
+  const tree = cut.end === 0 ? null : yield* treeIn(definition, source, meter);
+  const language =
+    cut.end === 0 ? definition.language : yield* languageOf(definition, source, tree);
+  const collector = new Collector(definition, meter, source.stemmers, language);
+  const leftOut = new Map<string, string>();
+  for (const attribute of definition.attributes) {
+    if (attribute.flags.has('NOINDEX')) continue;
+    if (attribute.position >= cut.end) {
+      leftOut.set(leftOutTerm(attribute), PARTIAL);
+      continue;
     }
-  }
-
-  get isModest(): boolean {
-    const { TERMS, TERM_BYTES } = DOCUMENT_MAX;
-    return 2 * this.#termCount <= TERMS && 2 * this.#termBytes <= TERM_BYTES;
-  }
-
-  analysis(fingerprint: string, kept: Analysis['kept']): Analysis {
-    const terms = this.#terms;
-    let frequencyMax = 0;
-    for (const [word, { positions }] of this.#words) {
-      terms.set(textTerm(KIND.WORD, word), positions.text);
-      if (word !== '') frequencyMax = Math.max(frequencyMax, positions.frequency);
+    meter.begin(attribute);
+    if (meter.isDue) yield;
+    if (cut.positions.has(attribute.position)) {
+      const alone = { ...definition, attributes: [attribute] };
+      const hash = yield* fingerprintOf(alone, { source, tree, language }, meter);
+      leftOut.set(leftOutTerm(attribute), hash);
+      continue;
     }
-    for (const [stem, { text }] of this.#stems) terms.set(textTerm(KIND.STEM, stem), text);
-    for (const [sound, { text }] of this.#sounds) terms.set(textTerm(KIND.SOUND, sound), text);
-    return {
-      terms,
-      fingerprint,
-      kept,
-      vectors: this.#vectors,
-      length: Math.min(Math.round(this.#length), U32_MAX),
-      frequencyMax: Math.min(Math.round(frequencyMax), U32_MAX),
-      vectorBytes: this.#vectorBytes,
-    };
+    const values = yield* valuesOf(attribute, source, tree, meter);
+    if (typeof values === 'string') return values;
+    yield* collector.add(attribute, values);
+    if (collector.excess !== null) return collector.excess;
   }
-
-  #addVectors({ position, vector }: Attribute, vectors: readonly Uint8Array[]): void {
-    this.#vectors[position] = vectors;
-    this.#vectorBytes += vectors.length * vectorQuotaBytes(vector!);
-    if (this.#vectorBytes > DOCUMENT_MAX.VECTOR_BYTES) {
-      this.excess = `${DOCUMENT_MAX.VECTOR_BYTES} bytes of vectors`;
-    }
-  }
-
-  *#addTags(attribute: Attribute, value: string): Job {
-    const { separator, flags } = attribute;
-    const meter = this.#meter;
-    const start = tagsStart(attribute);
-    for (const tag of tagsOf(value, separator, flags.has('CASESENSITIVE'))) {
-      if (tag !== '' || flags.has('INDEXEMPTY')) this.#addTerm(textTerm(start, tag));
-      if (this.excess !== null) return;
-      meter.spend(TERM_WORK + WORK.STEP * tag.length);
-      if (meter.isDue) yield;
-    }
-  }
-
-  *#addText(attribute: Attribute, text: string): Job {
-    const meter = this.#meter;
-    const rules = wordRulesOf(this.#definition, attribute.name);
-    // The empty word also marks both ends of a name.
-    const isName = rules === 'names';
-    if (isName || (text === '' && attribute.flags.has('INDEXEMPTY'))) this.#addWord(attribute, '');
-    meter.spend(WORK.STEP * text.length);
-    for (const words = new Words(text, rules); words.next();) {
-      if (words.to - words.from > DOCUMENT_MAX.WORD_BYTES) this.excess = LONG_TERM;
-      if (this.excess !== null) return;
-      const { word, pair } = words;
-      if (pair !== null) this.#entryOf(pair).positions.add(attribute, this.#position);
-      if (!isStopWord(this.#definition, word)) this.#addWord(attribute, word);
-      if (this.excess !== null) return;
-      meter.spend((pair === null ? 1 : 2) * TERM_WORK + TEXT_BYTE_WORK * word.length);
-      if (meter.isDue) yield;
-    }
-    if (isName) this.#addWord(attribute, '');
-  }
-
-  #entryOf(text: string): Word {
-    let word = this.#words.get(text);
-    if (word === undefined) {
-      word = { positions: new Positions(), stem: undefined, sound: undefined };
-      this.#words.set(text, word);
-      this.#countTerm(escaped(text));
-    }
-    return word;
-  }
-
-  #addWord(attribute: Attribute, text: string): void {
-    const position = this.#position++;
-    if (position >= DOCUMENT_MAX.POSITIONS) this.excess = `${DOCUMENT_MAX.POSITIONS} words`;
-    const word = this.#entryOf(text);
-    word.positions.add(attribute, position);
-    if (text === '') return;
-    this.#length += attribute.weight;
-    if (attribute.phonetic !== null) this.#addSound(attribute, word, text, position);
-    if (attribute.flags.has('NOSTEM')) return;
-    if (word.stem === undefined) {
-      word.stem = indexedStemOf(this.#stemmers, this.#language, text);
-      if (this.#language !== 'english') this.#meter.spend(SNOWBALL_WORK);
-    }
-    if (word.stem !== null) this.#positionsIn(this.#stems, word.stem).add(attribute, position);
-  }
-
-  #addSound(attribute: Attribute, word: Word, text: string, position: number): void {
-    if (word.sound === undefined) {
-      word.sound = soundOf(text);
-      this.#meter.spend(SOUND_WORK);
-    }
-    if (word.sound !== null) this.#positionsIn(this.#sounds, word.sound).add(attribute, position);
-  }
-
-  #positionsIn(terms: Map<string, Positions>, text: string): Positions {
-    let positions = terms.get(text);
-    if (positions === undefined) {
-      positions = new Positions();
-      terms.set(text, positions);
-      this.#countTerm(escaped(text));
-    }
-    return positions;
-  }
-
-  #addTerm(term: string): void {
-    if (this.#terms.has(term)) return;
-    this.#terms.set(term, '');
-    this.#countTerm(term);
-  }
-
-  #countTerm(text: string): void {
-    this.#termBytes += text.length;
-    if (++this.#termCount > DOCUMENT_MAX.TERMS) {
-      this.excess = `${DOCUMENT_MAX.TERMS} different words, stems, tags and numbers`;
-    } else if (this.#termBytes > DOCUMENT_MAX.TERM_BYTES) {
-      this.excess = `${DOCUMENT_MAX.TERM_BYTES} bytes of different words and tags`;
-    }
-  }
+  return collector.analysis(definition.format === FORMAT.PLAIN ? '' : PARTIAL, 'nothing', leftOut);
 }

@@ -8,6 +8,8 @@
  *    changes meanwhile, even only its expiry, leaves that index and so stays.
  *    This waits while the group refuses writes.
  * 3. When no index is unbuilt, one of feature level 7 is built again (rebuild.ts).
+ * 4. After the raise to level 9, each entry makes one oversized key a partial document (analysis.ts).
+ *    That waits for room like the build.
  */
 
 import { assert } from '../../../../base/assert.ts';
@@ -45,6 +47,9 @@ const DELETED_SHARE = 4;
 const mayBuild = (state: StoreState): boolean =>
   searchOf(state).unbuilt.size > 0 && !isQuotaFull(state);
 
+const mayComplete = (state: StoreState): boolean =>
+  searchOf(state).waiting !== null && !isQuotaFull(state);
+
 const mayDelete = (state: StoreState): boolean =>
   searchOf(state).catalog.dropping.length > 0 && !isClosed(state);
 
@@ -58,17 +63,35 @@ export const waitingRebuild = (state: StoreState): string | null =>
 /** Whether the next entry would do some of this work. */
 export const hasSearchWork = (state: StoreState, lacksMemory = false): boolean =>
   mayDelete(state) ||
-  (!lacksMemory && (mayBuild(state) || (rebuildStepOf(state) ?? 'wait') !== 'wait'));
+  (!lacksMemory &&
+    (mayBuild(state) || mayComplete(state) || (rebuildStepOf(state) ?? 'wait') !== 'wait'));
 
 export function* doSearchWork(state: StoreState, lacksMemory: boolean): Job {
   const search = searchOf(state);
   if (mayDelete(state)) yield* deleteSome(state, search.catalog.dropping[0]!);
   if (lacksMemory) return;
+  if (mayComplete(state)) return yield* indexWaiting(search, search.waiting!);
   const step = rebuildStepOf(state);
   if (mayBuild(state)) yield* buildSome(state, search.unbuilt.keys().next().value!);
   else if (step === 'build') yield* buildSome(state, search.successor!);
   else if (step === 'discard') discardSuccessor(search);
   else if (step === 'replace') replaceBySuccessor(search);
+}
+
+/** A request may have changed or deleted the key meanwhile. The index is then up to date already. */
+function* indexWaiting(search: SearchIndexes, definition: Definition): Job {
+  const { state } = search;
+  const table = state.tables[0]!;
+  const update = new IndexUpdate(search, search.catalog);
+  const [name] = update.tree.waitingIn(definition, 1);
+  if (table.locate(latin1Bytes(name!), 0, name!.length)) {
+    const held = heldAs(definition, search.progressOf(definition), table.hashHigh);
+    if (held !== null) yield* indexStored(state, held, name!, update);
+  }
+  update.tree.delete(headOf(definition) + KIND.WAITING + name);
+  update.hasProgress = true;
+  update.finish();
+  search.settle(update);
 }
 
 function discardSuccessor(search: SearchIndexes): void {

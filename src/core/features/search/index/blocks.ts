@@ -33,8 +33,8 @@ const char = String.fromCharCode;
 
 export const hasPositions = (term: string): boolean => term[0]! >= KIND.WORD;
 
-/** Numbers keep a cell for each document, because a range of them is counted and read in order. */
-export const isListed = (term: string): boolean => term[0] !== KIND.NUMBER;
+/** Numbers keep a cell for each document, because a range of them is counted and read in order. So do LEFT_OUT terms. */
+export const isListed = (term: string): boolean => term[0] !== KIND.NUMBER && term >= KIND.TAG;
 
 /** Takes the text of `Positions`, or an empty one for a term that has none. */
 export function packedPositions(text: string): string {

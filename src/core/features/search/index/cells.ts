@@ -5,8 +5,10 @@
  * A key starts with the u16 id of its index. What follows is one of these:
  *
  *   TOTALS                      → the build's progress, and sums over all documents
+ *   LEFT_OUT · attribute · document → a hash of the values that a partial document lacks
+ *   WAITING · key               → nothing: the key is yet to become a partial document
  *   NAME · key                  → its document
- *   FAILURE · key               → why it is no document
+ *   FAILURE · key               → why it is no document, or a partial one
  *   DOCUMENT · document         → its key, its length, and its terms
  *   a term · document           → for a word, a stem or a sound, its positions
  *
@@ -29,6 +31,9 @@ import type { Progress } from './progress.ts';
 
 export const KIND = {
   TOTALS: '\x00',
+  /** These two came with feature level 9, when no byte was free below the kinds of the terms. */
+  LEFT_OUT: '\x00\x01',
+  WAITING: '\x00\x02',
   NAME: '\x01',
   FAILURE: '\x02',
   DOCUMENT: '\x03',
@@ -124,6 +129,8 @@ export const tagsStart = ({ position }: Attribute): string => KIND.TAG + char(po
 export const textTerm = (start: string, text: string): string => start + escaped(text) + TEXT_END;
 
 export const missingTerm = ({ position }: Attribute): string => KIND.MISSING + char(position);
+
+export const leftOutTerm = ({ position }: Attribute): string => KIND.LEFT_OUT + char(position);
 
 /** A bigint is its nearest double, and then this plus its distance from that double as a u16. */
 const NO_DISTANCE = 0x8000;
@@ -294,6 +301,17 @@ export class DocumentCell implements DocumentSizes {
       else if (hasPacked) addWords(terms, new ValueReader(term, 1 + FINGERPRINT_BYTES));
     }
     return terms;
+  }
+
+  /** The positions of the attributes that a partial document lacks. */
+  leftOut(): number[] {
+    const positions: number[] = [];
+    for (const reader = this.#atTerms(); reader.at < reader.end;) {
+      const { source, at } = reader.counted();
+      if (source[at]! >= KIND.WORD.charCodeAt(0)) break;
+      if (source[at] === KIND.LEFT_OUT.charCodeAt(0)) positions.push(source[at + 2]!);
+    }
+    return positions;
   }
 
   /** What follows KIND.END in the place of the last term. */

@@ -9,6 +9,7 @@ import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import { SEARCH_RECORD, writeSearchCatalog } from '../definitions/catalog.ts';
 import { type Definition, FORMAT } from '../definitions/definition.ts';
+import { isTooLarge } from './analysis.ts';
 import {
   BlockReader,
   countIn,
@@ -86,13 +87,20 @@ function checkIndex(state: StoreState, definition: Definition): number {
   const totals = tree.totalsOf(definition);
   const isPacked = definition.format === FORMAT.PACKED;
   const blocks = isPacked ? readBlocks(tree, definition) : { entries: new Map(), cells: 0 };
-  let cells = blocks.cells + Number(tree.get(head + KIND.TOTALS) !== null);
+  const waiting = tree.waitingIn(definition, Number.POSITIVE_INFINITY);
+  let cells = blocks.cells + waiting.length + Number(tree.get(head + KIND.TOTALS) !== null);
   const walk = new TableIterator(table);
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
     const name = coveredName(state, walk.address, definition);
     table.hashRecord(walk.address);
     const held = heldAs(definition, totals.progress, table.hashHigh);
     if (name === null || held === null) continue;
+    const failure = tree.get(head + KIND.FAILURE + name);
+    const isOut = failure !== null && isTooLarge(textIn(failure));
+    if (isOut && waiting.includes(name) && tree.get(head + KIND.NAME + name) === null) {
+      cells++;
+      continue;
+    }
     const { outcome } = complete(analyzeStored(state, held, name, searchOf(state)));
     const stored = tree.get(head + KIND.NAME + name);
     if (typeof outcome === 'string') {
@@ -110,7 +118,8 @@ function checkIndex(state: StoreState, definition: Definition): number {
     demand(
       tree.has(head + KIND.DOCUMENT + number, documentValue(name, { ...outcome, fingerprint })),
     );
-    cells += 2;
+    demand(outcome.failure === null || tree.has(head + KIND.FAILURE + name, outcome.failure));
+    cells += outcome.failure === null ? 2 : 3;
     for (const [term, value] of outcome.terms) {
       const isInBlock = isPacked && isListed(term);
       demand(

@@ -8,8 +8,9 @@
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
+import { SINCE } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
-import { TYPE } from '../../../commands/collection.ts';
+import { hasCapability } from '../../../engine/databases.ts';
 import { takesWholeCopy } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
@@ -18,7 +19,6 @@ import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { RUN } from '../../../engine/transactions/progress.ts';
 import { CATALOG } from '../../../types.ts';
-import { JSON_DOCUMENT } from '../../json/public.ts';
 import {
   isEmptyCatalog,
   NO_INDEXES,
@@ -27,7 +27,7 @@ import {
   type SearchCatalog,
   writeSearchCatalog,
 } from '../definitions/catalog.ts';
-import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
+import { coversKey, type Definition, isIndexable, KEY_TYPES } from '../definitions/definition.ts';
 import { momentOf } from '../moments/moment.ts';
 import { analyze } from './analysis.ts';
 import { nameIn } from './cells.ts';
@@ -46,8 +46,6 @@ const RECORD_BYTE_WORK = 2 * WORK.STEP;
 
 /** A request may delete so many documents for each key that an entry may expire. */
 const DELETED_SHARE = 400;
-
-const isIndexable = (type: number): boolean => type === TYPE.HASH || type === JSON_DOCUMENT.code;
 
 const byId = ({ indexes, dropping }: SearchCatalog): Map<number, Definition> =>
   new Map([...indexes, ...dropping].map((definition) => [definition.id, definition]));
@@ -69,9 +67,11 @@ export class DraftSearch {
   readonly #search: SearchIndexes;
   readonly #state: StoreState;
   readonly #draft: Draft;
-  #job: Job<boolean> | null = null;
+  #job: Job<number> | null = null;
   /** The update that waits for the commit. */
   #update: IndexUpdate | null = null;
+  /** The bytes of the pages that the update has saved or created. */
+  #pageBytes = 0;
 
   constructor(search: SearchIndexes, draft: Draft) {
     this.#search = search;
@@ -166,8 +166,7 @@ export class DraftSearch {
   index(): number {
     this.#job ??= this.#indexAll();
     const step = this.#job.next();
-    if (step.done !== true) return RUN.PAUSED;
-    return step.value ? RUN.DONE : RUN.TOO_LARGE;
+    return step.done === true ? step.value : RUN.PAUSED;
   }
 
   /** Call it when the commit begins. */
@@ -177,17 +176,16 @@ export class DraftSearch {
   }
 
   /**
-   * False: its work, or the pages that it must be able to undo, exceed the limits of a request. The removal
+   * TOO_LARGE: its work, or the pages that it must be able to undo, exceed the limits of a request. The removal
    * of one key never does. The commands' own work does not count here, because it is less where a script is replayed.
    */
-  *#indexAll(): Job<boolean> {
+  *#indexAll(): Job<number> {
     const state = this.#state;
     const draft = this.#draft;
     const search = this.#search;
     const { indexes, dropping } = this.catalog;
     const update = new IndexUpdate(search, this.catalog);
     if (this.catalog !== search.catalog) yield* this.#followCatalog(update);
-    let pageBytes = 0;
     for (let row = 0; row < draft.changedCount; row++) {
       const key = draft.changed[row]!;
       const name = changedName(state, key, this.catalog);
@@ -195,51 +193,62 @@ export class DraftSearch {
       if (search.isDue) yield;
       if (name === null) continue;
       const isOver =
-        pageBytes + update.heldBytes > draft.workBytesMax || update.work > REQUEST_WORK_MAX;
-      if (isOver) return false;
+        this.#pageBytes + update.heldBytes > draft.workBytesMax || update.work > REQUEST_WORK_MAX;
+      if (isOver) return RUN.TOO_LARGE;
       for (const definition of covering(dropping, name, update))
         update.deleteName(definition, name);
       if (key.hasOnlyNewDeadline) continue;
-      const passed = covering(withSuccessor(indexes, update.successor), name, update).filter(
-        (index) => heldAs(index, search.progressOf(index), key.hashHigh) !== null,
-      );
-      const bytes = passed.length === 0 ? 0 : yield* this.#indexKey(update, passed, key, name);
-      if (bytes === null) return false;
-      pageBytes += bytes;
+      const covered = covering(withSuccessor(indexes, update.successor), name, update);
+      const run =
+        covered.length === 0 ? RUN.DONE : yield* this.#indexKey(update, covered, key, name);
+      if (run !== RUN.DONE) return run;
     }
     update.finish();
     draft.addedBytes += update.addedBytes;
     draft.derivedBytes = update.addedBytes;
     this.#update = update;
-    return true;
+    return RUN.DONE;
   }
 
-  /** Returns the bytes of the pages that it has saved or created. Null: the request's work is used up. */
+  /**
+   * Returns a RUN. From feature level 9 it refuses to make an attribute too large, or to change one that is.
+   * The other attributes of a partial document can still be written.
+   */
   *#indexKey(update: IndexUpdate, indexes: readonly Definition[], key: DraftKey, name: string) {
     const draft = this.#draft;
     const { budget } = this.#state;
     const search = this.#search;
     const { spent } = budget;
     // A copy cannot split one key, which its source may have indexed in a build.
-    const workMax = takesWholeCopy(this.#state) ? Number.POSITIVE_INFINITY : REQUEST_WORK_MAX;
-    let pageBytes = 0;
+    const isCopy = takesWholeCopy(this.#state);
+    const workMax = isCopy ? Number.POSITIVE_INFINITY : REQUEST_WORK_MAX;
+    const isStrict = !isCopy && hasCapability(this.#state, SINCE.completeSearches);
+    let [fits, pageBytes] = [true, 0];
     for (const index of indexes) {
-      const definition = heldAs(index, search.progressOf(index), key.hashHigh)!;
+      const held = heldAs(index, search.progressOf(index), key.hashHigh);
       const isCounted = index !== update.successor;
-      const source = sourceOf(draft, key, definition, 'stored');
-      if (isCounted && source !== null && update.work > workMax) return null;
-      const job = function* (): Job {
+      const isJudged = isStrict && isCounted;
+      if (held === null && !isJudged) continue;
+      const source = sourceOf(draft, key, index, 'stored');
+      if (isCounted && source !== null && update.work > workMax) return RUN.TOO_LARGE;
+      // A key that the build has not reached is judged by all attributes too.
+      if (isJudged && held !== index)
+        fits = update.lacksAlready(index, name, yield* analyze(index, source, update));
+      const job = function* (definition: Definition): Job {
         const stored = source === null ? '' : update.fingerprintOf(definition, name);
         const outcome = yield* analyze(definition, source, update, stored);
+        fits = !isJudged || update.lacksAlready(definition, name, outcome);
         const { workBytes } = draft;
-        yield* update.put(definition, name, outcome);
+        if (fits) yield* update.put(definition, name, outcome);
         if (isCounted) pageBytes += draft.workBytes - workBytes;
       };
-      yield* update.within(index, job());
+      if (fits && held !== null) yield* update.within(index, job(held));
+      if (!fits) return RUN.DOCUMENT_TOO_LARGE;
     }
+    this.#pageBytes += pageBytes;
     // A pause begins the count again. The key has then taken a large part of a turn.
     search.noteWork(budget.spent >= spent ? budget.spent - spent : budget.limit);
-    return pageBytes;
+    return RUN.DONE;
   }
 
   /** Removes the cells of dropped indexes, and starts the builds of new and altered ones. */

@@ -6,10 +6,18 @@
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
+import type { KeySpace } from '../../../commands/key-space.ts';
+import { hasCapability } from '../../../engine/databases.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
-import { type Attribute, type Definition, FORMAT } from '../definitions/definition.ts';
+import {
+  type Attribute,
+  type Definition,
+  FORMAT,
+  NAME_BYTES_MAX,
+} from '../definitions/definition.ts';
 import {
   FIRST_UNSTORED,
   type Length,
@@ -26,6 +34,7 @@ import {
   type DocumentCell,
   documentIn,
   KIND,
+  leftOutTerm,
   missingTerm,
   numberTerm,
   tagsStart,
@@ -65,6 +74,10 @@ export class IndexReader {
   readonly #state: StoreState;
   readonly #draft: Draft;
   readonly #overlay: Overlay;
+  /** Whether the feature level has partial documents. */
+  readonly #hasPartials: boolean;
+  /** The attributes that `whyPartial` has found whole. */
+  readonly #whole = new Set<Attribute>();
   /** It stands at the document that was looked up last. */
   #documents: CellList | null = null;
   /** These two are null until a score needs a length. */
@@ -87,6 +100,7 @@ export class IndexReader {
     this.areSizesExact = overlay.hidden.size === 0;
     this.builtAttributes = overlay.builtAttributes;
     this.listsExpired = overlay.listsExpired;
+    this.#hasPartials = hasCapability(draft.store, SINCE.completeSearches);
   }
 
   /** It refuses an attribute that some documents still lack. */
@@ -96,6 +110,28 @@ export class IndexReader {
       `ERR The field '${name}' of the index '${this.definition.name}' is still being built ` +
         `(${Math.floor(100 * this.#overlay.builtShare)} %). Try again when FT.INFO shows that indexing is 0.`,
     );
+  }
+
+  /** It refuses an attribute that a partial document lacks. */
+  demandWhole(attribute: Attribute, keys: KeySpace): void {
+    const error = this.whyPartial(attribute, keys);
+    if (error !== null) refuse(error);
+  }
+
+  /** Returns the text of that error, or null. A key that the caller may not read is in no result, so it does not count. */
+  whyPartial(attribute: Attribute, keys: KeySpace): string | null {
+    if (!this.#hasPartials || this.#whole.has(attribute)) return null;
+    const list = this.#cells(leftOutTerm(attribute));
+    for (let document = list.next(); document !== NO_DOCUMENT; document = list.next()) {
+      const key = this.keyOf(document);
+      if (!keys.mayRead(key) || (this.listsExpired && this.hasExpired(document))) continue;
+      return (
+        `ERR The field '${attribute.name}' of the key '${key.slice(0, NAME_BYTES_MAX)}' is too large for the index ` +
+        `'${this.definition.name}', so the result could be incomplete. Shorten the field, delete the key, or search other fields.`
+      );
+    }
+    this.#whole.add(attribute);
+    return null;
   }
 
   hasExpired(document: number): boolean {

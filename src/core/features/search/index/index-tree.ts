@@ -25,7 +25,7 @@ import { storedSpace } from '../../../engine/collections/stored-space.ts';
 import { StoredTree } from '../../../engine/collections/stored-tree.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import type { Definition } from '../definitions/definition.ts';
-import { headOf, KIND, type Totals, totalsIn } from './cells.ts';
+import { headOf, KIND, type Totals, textIn, totalsIn } from './cells.ts';
 
 const SHORT_BYTES = 1024;
 
@@ -76,6 +76,22 @@ export class IndexTree extends StoredTree {
 
   totalsOf(definition: Definition): Totals {
     return totalsIn(definition, this.get(headOf(definition) + KIND.TOTALS));
+  }
+
+  /** The first keys that wait to become partial documents of this index. */
+  waitingIn(definition: Definition, most: number): string[] {
+    const start = headOf(definition) + KIND.WAITING;
+    const keys: string[] = [];
+    for (
+      let rank = this.rankOf(start);
+      keys.length < most && rank < this.count;
+      this.seek(++rank)
+    ) {
+      const cell = textIn(this.key);
+      if (!cell.startsWith(start)) break;
+      keys.push(cell.slice(start.length));
+    }
+    return keys;
   }
 
   /** What one index counts towards the quota. */

@@ -19,6 +19,7 @@ export type View = 'stored' | 'live';
 export class KeySource implements Source {
   readonly stemmers: Stemmers;
   readonly seed: string;
+  readonly level: number;
   readonly #collection: Collection;
   /** Null: no field is left out. */
   readonly #expiring: ExpiringFields | null;
@@ -26,6 +27,7 @@ export class KeySource implements Source {
   constructor(collection: Collection, view: View, store: StoreState) {
     this.stemmers = stemmingOf(store).stemmers!;
     this.seed = store.settings!.tableSeed;
+    this.level = store.settings!.featureLevel;
     this.#collection = collection;
     this.#expiring = view === 'live' ? collection.expiring : null;
   }

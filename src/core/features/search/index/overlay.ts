@@ -22,7 +22,7 @@ import { COMPLETE } from '../../ranges/public.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
 import { QUERY_BYTES_MAX } from '../query/limits.ts';
-import { type Analysis, analyze } from './analysis.ts';
+import { analyze } from './analysis.ts';
 import {
   AFTER_DOCUMENTS,
   DocumentCell,
@@ -33,6 +33,7 @@ import {
   nameIn,
   u32,
 } from './cells.ts';
+import type { Analysis } from './collector.ts';
 import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
 import type { SearchIndexes } from './search-indexes.ts';
@@ -43,6 +44,10 @@ import { REQUEST_WORK_MAX } from './update.ts';
 export const UNBUILT = { DOCUMENTS_MAX: 10_000, KEYS_MAX: 1_000_000 } as const;
 /** After FT.ALTER it is this many documents, if the search seems to use no new attribute. */
 const UNUSED_DOCUMENTS_MAX = 256;
+/** It also indexes so many oversized keys that wait since the raise to feature level 9. */
+const WAITING_MAX = 4;
+/** While such keys wait, an index counts as built up to this share. */
+const WAITING_SHARE = 0.99;
 /** From feature level 8 on, a search leaves more expired keys than this in its lists, and tests its matches. */
 const EXPIRED_KEYS_MAX = 256;
 /** What a cell counts towards the request's limit on work, beside its bytes. */
@@ -79,6 +84,7 @@ export class Overlay implements Meter {
   /** The keys whose hash has a lower upper half have all attributes, and the others have `#ahead`. */
   readonly #built: number;
   readonly #ahead: number;
+  readonly #waiting: readonly string[];
   readonly #unsorted = new Heap<string>(byBytes);
   #bytes = 0;
   #work = 0;
@@ -94,6 +100,7 @@ export class Overlay implements Meter {
     this.builtAttributes = definition.attributes.length;
     this.#built = passed === this.builtAttributes ? built : 0;
     this.#ahead = ahead;
+    this.#waiting = search.waiting === null ? [] : this.tree.waitingIn(definition, WAITING_MAX + 1);
     this.length = this.tree.totalsOf(definition).length;
     const start = this.head + KIND.DOCUMENT;
     const { from, to } = this.tree.ranksOf(start, start + AFTER_DOCUMENTS);
@@ -101,7 +108,7 @@ export class Overlay implements Meter {
   }
 
   get builtShare(): number {
-    return this.#built / COMPLETE;
+    return Math.min(this.#built / COMPLETE, this.#waiting.length > 0 ? WAITING_SHARE : 1);
   }
 
   get documentCount(): number {
@@ -122,7 +129,10 @@ export class Overlay implements Meter {
 
   /** Adds the keys that the build has not reached. False: they are too many. A search may do without new attributes. */
   *addUnbuilt(query: Arguments | null): Job<boolean> {
-    if (this.#built === COMPLETE || this.#draft.isFlushed(0)) return true;
+    if (this.#draft.isFlushed(0)) return true;
+    if (this.#waiting.length > WAITING_MAX) return false;
+    for (const name of this.#waiting) yield* this.#refresh(name);
+    if (this.#built === COMPLETE) return true;
     if (query === null || this.#ahead === 0) return yield* this.#addUnbuilt(UNBUILT.DOCUMENTS_MAX);
     const most = this.#mayUseNew(query) ? UNBUILT.DOCUMENTS_MAX : UNUSED_DOCUMENTS_MAX;
     // A large index answers by its older attributes until the pass has ended.

@@ -6,16 +6,18 @@
  * 2. A request updates the tree before its commit (draft-search.ts), so the quota can refuse both.
  * 3. Outside a request's draft, a key can be removed, become a string, or lose expired fields. Those places
  *    cannot pause, so they only note the key. `catchUp` follows before the next command or read, and can pause.
+ *    The raise to feature level 9 is followed in the same way: `catchUp` lists the oversized keys.
  * 4. Between entries, the public fields except `meanWork`, `vectors`, `lengths` and `postponed` repeat replicated state. `load` reads them again.
  */
 
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
+import { SINCE } from '../../../capabilities.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { readCatalog } from '../../../engine/catalog.ts';
 import type { ChangedKey } from '../../../engine/change-lane.ts';
-import { tableOf } from '../../../engine/databases.ts';
+import { hasCapability, tableOf } from '../../../engine/databases.ts';
 import { featureState, renewHooks } from '../../../engine/hooks.ts';
 import type { Derived } from '../../../engine/roles.ts';
 import type { StoreState } from '../../../engine/state.ts';
@@ -62,7 +64,9 @@ export class SearchIndexes implements Derived, Meter {
   /** The index that will replace a PLAIN one (rebuild.ts), and what it will count towards the quota. */
   successor: Definition | null = null;
   successorBytes = 0;
-  /** An index is unbuilt or PLAIN, or its keys are being deleted (background.ts). */
+  /** The first index with keys that wait to become partial documents. */
+  waiting: Definition | null = null;
+  /** An index is unbuilt, waiting or PLAIN, or its keys are being deleted (background.ts). */
   isBusy = false;
   /** The tree is out of date until `catchUp` has ended. */
   isBehind = false;
@@ -84,6 +88,8 @@ export class SearchIndexes implements Derived, Meter {
   readonly #stale: StaleKey[] = [];
   #catchingUp: Job | null = null;
   #stepWork = 0;
+  /** The group has reached feature level 9, and `catchUp` has not followed that yet. */
+  #isRaised = false;
 
   constructor(state: StoreState) {
     this.state = state;
@@ -103,6 +109,8 @@ export class SearchIndexes implements Derived, Meter {
   /** Call it after the tables were replaced. */
   load(): void {
     const state = this.state;
+    // A snapshot's own level is no raise.
+    if (this.#isRaised) this.#isRaised = this.isBehind = false;
     this.#use(readSearchCatalog(readCatalog(state, SEARCH_RECORD)?.value));
     this.lengths.clear();
     const indexes = withSuccessor(this.catalog.indexes, this.successor);
@@ -120,7 +128,9 @@ export class SearchIndexes implements Derived, Meter {
   }
 
   /** Call it when the feature level may have risen. */
-  followLevel(): void {
+  followLevel(before: number): void {
+    if (before < SINCE.completeSearches && hasCapability(this.state, SINCE.completeSearches))
+      this.#isRaised = this.isBehind = true;
     if (successorIn(this.state, this.catalog) !== this.successor) this.#use(this.catalog);
   }
 
@@ -218,7 +228,17 @@ export class SearchIndexes implements Derived, Meter {
       if (this.isDue) yield;
     }
     this.#stale.length = 0;
+    if (this.#isRaised) yield* this.#listOversized();
     this.isBehind = false;
+  }
+
+  *#listOversized(): Job {
+    const update = new IndexUpdate(this, this.catalog);
+    for (const index of withSuccessor(this.catalog.indexes, this.successor))
+      yield* update.listOversized(index);
+    update.finish();
+    this.settle(update);
+    this.#isRaised = false;
   }
 
   /** Returns its work. A key that has only lost fields stays among those that a dropped index deletes. */
@@ -272,7 +292,10 @@ export class SearchIndexes implements Derived, Meter {
     const indexes = withSuccessor(catalog.indexes, this.successor);
     this.#progress = new Map(indexes.map((it) => [headOf(it), tree!.totalsOf(it).progress]));
     this.unbuilt = new Set(catalog.indexes.filter((it) => this.progressOf(it).built < COMPLETE));
-    this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0 || this.successor !== null;
+    const mayWait = hasCapability(this.state, SINCE.completeSearches);
+    this.waiting = indexes.find((it) => mayWait && tree!.waitingIn(it, 1).length > 0) ?? null;
+    const isChanging = this.successor !== null || this.waiting !== null;
+    this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0 || isChanging;
     this.vectors.followDefinitions(indexes);
     if (isUsed !== this.isUsed || isBusy !== this.isBusy) renewHooks(this.state);
   }

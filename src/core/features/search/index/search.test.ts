@@ -14,12 +14,13 @@ import {
 } from '../../../apply/testing/fixture.ts';
 import { call, readCall, reply, type Words } from '../../../apply/testing/fixture-words.ts';
 import { complete } from '../../../budget/job.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { RESULT_HEAD_BYTES } from '../../../commands/result-reader.ts';
 import { hasGarbage } from '../../../engine/collections/garbage.ts';
 import { contentDigest, logicalBytes } from '../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../types.ts';
 import { type Entries, NO_DOCUMENT } from '../definitions/reader.ts';
-import { DOCUMENT_MAX } from './analysis.ts';
+import { DOCUMENT_MAX } from './collector.ts';
 import type { IndexReader } from './index-reader.ts';
 import { UNBUILT } from './overlay.ts';
 import { searchOf } from './search-indexes.ts';
@@ -191,8 +192,8 @@ test('postings have the positions of words and stems, and can be sought in any o
   });
 });
 
-test('a value of the wrong type, or too many terms, keeps its key out and is reported', () => {
-  const replica = withIndexes();
+test('a value of the wrong type, or at level 8 too many terms, keeps its key out and is reported', () => {
+  const replica = withIndexes({ featureLevel: SINCE.packedIndexes });
   const tags = Array.from({ length: DOCUMENT_MAX.TERMS + 1 }, (_, n) => n).join(',');
   reply(
     replica,
@@ -208,7 +209,7 @@ test('a value of the wrong type, or too many terms, keeps its key out and is rep
 });
 
 test('a word or a tag may be long, but not longer than its limit', () => {
-  const replica = withIndexes();
+  const replica = withIndexes({ featureLevel: SINCE.packedIndexes });
   const longest = 'x'.repeat(DOCUMENT_MAX.WORD_BYTES);
   for (const field of ['g', 't']) {
     reply(

@@ -40,7 +40,7 @@ export function statusOf(state: StoreState, overlay: Overlay) {
     documentBytes: tree.bytesOf(head + KIND.DOCUMENT, head + KIND.TAG),
     keyBytes: tree.bytesOf(head + KIND.TOTALS, head + KIND.DOCUMENT),
     vectorBytes: totals.vectorBytes,
-    /** The keys that cannot be indexed, and the first of them. */
+    /** The keys that cannot be indexed, or only in part, and the first of them. */
     failures: failures.to - failures.from,
     failure,
   };

@@ -10,10 +10,12 @@ import { countWhile } from '../../../../base/lists.ts';
 import { type Budget, WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
+import { SINCE } from '../../../capabilities.ts';
+import { hasCapability } from '../../../engine/databases.ts';
 import type { SearchCatalog } from '../definitions/catalog.ts';
 import { coversKey, type Definition, FORMAT } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
-import type { Analysis, Outcome } from './analysis.ts';
+import { isTooLarge, type Outcome } from './analysis.ts';
 import { isListed, ListWriter } from './blocks.ts';
 import {
   AFTER_DOCUMENTS,
@@ -25,9 +27,11 @@ import {
   headOf,
   KIND,
   type Totals,
+  textIn,
   totalsValue,
   u32,
 } from './cells.ts';
+import type { Analysis } from './collector.ts';
 import { IndexTree } from './index-tree.ts';
 import type { Lengths } from './lengths.ts';
 import { type Progress, progressFor } from './progress.ts';
@@ -77,6 +81,7 @@ export class IndexUpdate implements Meter {
   readonly #lengths: ReadonlyMap<string, Lengths>;
   readonly #postponed: SearchIndexes['postponed'];
   readonly #treeBytesBefore: number;
+  readonly #hasPartials: boolean;
   /** By the head of their index. */
   readonly #totals = new Map<string, Totals>();
   /** What it adds to the quota beside the bytes of cells. */
@@ -91,6 +96,7 @@ export class IndexUpdate implements Meter {
     this.successor = successorIn(state, catalog);
     this.#otherBytes = successorBytes;
     this.#budget = state.budget;
+    this.#hasPartials = hasCapability(state, SINCE.completeSearches);
     this.#lengths = lengths;
     this.#postponed = postponed;
     this.#treeBytesBefore = this.tree.quotaBytes;
@@ -123,6 +129,7 @@ export class IndexUpdate implements Meter {
     const head = headOf(definition);
     this.#uncount(definition);
     tree.delete(head + KIND.TOTALS);
+    if (this.#hasPartials) tree.deleteRange(head + KIND.LEFT_OUT, head + KIND.NAME);
     tree.deleteRange(head + KIND.FAILURE, head + KIND.END);
     this.dropped.push(definition);
   }
@@ -155,6 +162,32 @@ export class IndexUpdate implements Meter {
     return new DocumentCell(cell).fingerprint;
   }
 
+  /** Whether the index lacks each attribute that this outcome leaves out already, and with the same values. */
+  lacksAlready(definition: Definition, key: string, outcome: Outcome): boolean {
+    if (outcome === null || typeof outcome === 'string' || outcome.failure === null) return true;
+    const head = headOf(definition);
+    const name = this.tree.get(head + KIND.NAME + key);
+    if (name === null) return false;
+    const number = u32(documentIn(name));
+    return [...outcome.leftOut].every(([term, hash]) => this.tree.has(head + term + number, hash));
+  }
+
+  /** Gives a WAITING cell to each key that an older feature level has kept out of the index for its size. */
+  *listOversized(definition: Definition): Job {
+    const { tree } = this;
+    const head = headOf(definition);
+    for (let from = head + KIND.FAILURE; tree.rankOf(from) < tree.count;) {
+      const cell = textIn(tree.key);
+      if (!cell.startsWith(head + KIND.FAILURE)) break;
+      const key = cell.slice((head + KIND.FAILURE).length);
+      if (isTooLarge(textIn(tree.value))) tree.put(head + KIND.WAITING + key, '');
+      from = `${cell}\x00`;
+      this.spend(WORK.KEY + key.length);
+      if (this.isDue) yield;
+    }
+    this.hasProgress = true;
+  }
+
   /** Runs a job for this index. The work for the successor counts towards no limit. */
   *within(definition: Definition, job: Job<unknown>): Job {
     const { work, heldBytes } = this;
@@ -173,9 +206,10 @@ export class IndexUpdate implements Meter {
     if (typeof outcome === 'object' && outcome?.kept === 'all') return;
     const name = tree.get(head + KIND.NAME + key);
     const stored = name === null ? null : documentIn(name);
-    if (typeof outcome === 'string') tree.put(head + KIND.FAILURE + key, outcome);
-    else if (stored === null) tree.delete(head + KIND.FAILURE + key);
     const analysis = typeof outcome === 'string' ? null : outcome;
+    const failure = typeof outcome === 'string' ? outcome : (outcome?.failure ?? null);
+    if (failure !== null) tree.put(head + KIND.FAILURE + key, failure);
+    else if (stored === null) tree.delete(head + KIND.FAILURE + key);
     if (stored === null && analysis === null) return;
     const document = stored ?? this.#freeDocument(head);
     const number = u32(document);
@@ -183,6 +217,8 @@ export class IndexUpdate implements Meter {
     const keepsTexts = analysis?.kept === 'texts';
     const keptWords = keepsTexts ? old!.packedWords : undefined;
     const oldTerms = new Set(old?.terms(!keepsTexts));
+    const wasPartial = old !== null && old.leftOut().length > 0;
+    if (wasPartial && failure === null) tree.delete(head + KIND.FAILURE + key);
     this.work += TERM_WORK * Math.max(oldTerms.size, analysis?.terms.size ?? 0);
     yield* this.#replaceTerms(definition, document, oldTerms, analysis?.terms ?? NO_TERMS);
     const { length, frequencyMax } = old ?? NO_SIZES;

@@ -20,6 +20,7 @@ import type { List, Plan, WordList } from './plan.ts';
 import type { Profile } from './profile.ts';
 import { hasProximity } from './proximity.ts';
 import { type Scorer, WEIGHT_MAX } from './scores.ts';
+import { spelledAmong } from './spelling.ts';
 import type { VectorClause } from './syntax.ts';
 
 /** Null stands for all documents. The candidates' scores mean nothing to the part that gets them. */
@@ -81,6 +82,10 @@ export class Evaluator {
       }
       case 'words':
         return yield* this.#union(plan.lists, (list) => this.#word(list, plan.weight, candidates));
+      case 'spelled': {
+        const hits = yield* this.matches(plan.part, candidates);
+        return yield* spelledAmong(this.#index, this.#meter, plan, hits);
+      }
       case 'lists': {
         const score = this.#scorer === null ? 0 : plan.weight;
         const read = (list: List) => this.#read(list.open(), candidates, () => score);

@@ -3,13 +3,16 @@
  *
  * The index decides which words of a text have matched: those at whose positions a list of the plan has
  * the document. So stems, sounds, patterns and synonyms need no rules of their own here.
+ * From feature level 9, the pieces of one word and the words of a phrase match only where they stand in a row.
  */
 import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
 import {
   type Attribute,
   attributeNamed,
   type Definition,
+  isStopWord,
   wordRulesOf,
 } from '../definitions/definition.ts';
 import type { Postings } from '../definitions/reader.ts';
@@ -19,6 +22,9 @@ import type { Search } from './matches.ts';
 import { LOOKUP_STEPS } from './meter.ts';
 import type { OptionReader } from './options.ts';
 import type { Plan } from './plan.ts';
+import { hasProximity } from './proximity.ts';
+import { isSpelled } from './spelling.ts';
+import type { Term } from './syntax.ts';
 
 /** The limit on FRAGS. */
 export const FRAGMENTS_MAX = 100;
@@ -69,15 +75,59 @@ export function readSummary(reader: OptionReader): Summary {
 /** A word of the text, with its offsets. */
 interface Token {
   readonly word: string;
+  readonly pair: string | null;
+  readonly isPaired: boolean;
   readonly from: number;
   readonly to: number;
-  readonly isMatch: boolean;
+  isMatch: boolean;
+  /** It is a piece of the same matching word as the token before it. */
+  isJoined: boolean;
+}
+
+type WordsPlan = Plan & { readonly kind: 'words' };
+
+/** What must stand in a row: parts of the plan, or the terms of a `spelled` one. */
+type Row = readonly WordsPlan[] | readonly Term[];
+
+const IN_A_ROW = { slop: 0, isInOrder: true } as const;
+/** What may lie between two pieces of one word. */
+const PIECE_GAP = /^(?:[!-~]|[\xc2-\xf4][\x80-\xbf]+)?$/;
+
+/** One text of a document. */
+interface Passage {
+  readonly text: string;
+  readonly tokens: readonly Token[];
+  readonly attribute: Attribute;
+  /** The positions at which a list has the document in that attribute. */
+  positionsIn(postings: Postings): readonly number[];
 }
 
 /** A run of tokens. `end` is the one after it. */
 interface Fragment {
   readonly first: number;
   readonly end: number;
+}
+
+/** The pieces of a word get one pair of tags. So do adjacent characters of a script without blanks. */
+const continues = (token: Token, next: Token): boolean =>
+  next.isJoined || (next.isMatch && next.from === token.to);
+
+const isInARow = (plan: Plan): boolean =>
+  plan.kind === 'and' && plan.proximity?.slop === 0 && plan.proximity.isInOrder;
+
+/** The parts of a union or an intersection. Those that are one word or one phrase share a group. */
+function groupsIn(plan: Plan, hasRows: boolean): Plan[][] {
+  const groups: Plan[][] = [];
+  const parts = 'parts' in plan ? plan.parts : [];
+  const mayJoin = plan.kind === 'and' && hasRows;
+  const isPhrase = isInARow(plan) && parts.every(({ kind }) => kind === 'words');
+  for (const part of parts) {
+    const last = groups.at(-1);
+    const follows = part.kind === 'words' && (isPhrase || part.follows);
+    if (mayJoin && follows && last?.[0]?.kind === 'words') last.push(part);
+    else groups.push([part]);
+  }
+  return groups;
 }
 
 function attributesOf(definition: Definition, option: Highlight | Summary | null): Set<Attribute> {
@@ -124,9 +174,7 @@ export class Excerpts {
         if (meter.isDueAfter(1)) yield;
         if (!tokens[at]!.isMatch) continue;
         const start = tokens[at]!.from;
-        // In a script without blanks each character is a word, and a run of them gets one pair of tags.
-        while (at + 1 < end && tokens[at + 1]!.isMatch && tokens[at + 1]!.from === tokens[at]!.to)
-          at++;
+        while (at + 1 < end && continues(tokens[at]!, tokens[at + 1]!)) at++;
         const stop = tokens[at]!.to;
         meter.count((stop - start + tags[0].length + tags[1].length) >>> 2);
         meter.hold(tags[0].length + tags[1].length);
@@ -158,10 +206,22 @@ export class Excerpts {
     };
     const matched = new Set<number>();
     const wanted = new Set<string>();
+    const rows: Row[] = [];
+    const rules = wordRulesOf(index.definition, attribute.name);
+    // A row of names has the empty word, which no text shows.
+    const hasRows = meter.keys.level >= SINCE.completeSearches && rules !== 'names';
     for (const parts: Plan[] = [plan]; parts.length > 0;) {
       const part = parts.pop()!;
       if (part.kind === 'optional') parts.push(part.part);
-      for (const inner of 'parts' in part ? part.parts : []) parts.push(inner);
+      if (part.kind === 'spelled' && part.attributes.includes(attribute)) rows.push(part.terms);
+      for (const group of groupsIn(part, hasRows)) {
+        // Pieces that need not stand in a row have matched wherever they are, unless the document has them so.
+        const isRow =
+          group.length > 1 &&
+          (isInARow(part) || (yield* hasProximity(meter, group, document, IN_A_ROW)));
+        if (isRow) rows.push(group as WordsPlan[]);
+        else for (const inner of group) parts.push(inner);
+      }
       if (meter.isDueAfter(1)) yield;
       if (part.kind !== 'words') continue;
       for (const { open, fields } of part.lists) {
@@ -174,10 +234,7 @@ export class Excerpts {
     const tokens: Token[] = [];
     const known = new Map<string, boolean>();
     let endsPair = false;
-    for (
-      const words = new Words(text, wordRulesOf(index.definition, attribute.name));
-      words.next();
-    ) {
+    for (const words = new Words(text, rules); words.next();) {
       const { word, pair, isPaired, from, to } = words;
       const startsPair = pair !== null && wanted.has(pair);
       if (!isPaired && matched.size > 0 && !known.has(word))
@@ -186,12 +243,59 @@ export class Excerpts {
           positionsIn(index.word(word)).some((it) => matched.has(it)),
         );
       const isMatch = isPaired ? startsPair || endsPair || wanted.has(word) : known.get(word);
-      tokens.push({ word, from, to, isMatch: isMatch ?? false });
+      tokens.push({ word, pair, isPaired, from, to, isMatch: isMatch ?? false, isJoined: false });
       endsPair = startsPair;
       meter.hold(TOKEN_BYTES);
       if (meter.isDueAfter(4 + (word.length >>> 1))) yield;
     }
+    for (const row of rows) yield* this.#markRow(row, { text, tokens, attribute, positionsIn });
     return tokens;
+  }
+
+  /** Marks each place where the text has the whole row. As in the index, stop words do not count between parts. */
+  *#markRow(row: Row, { text, tokens, attribute, positionsIn }: Passage): Job {
+    const { index, meter } = this.#search;
+    const tests: ((token: Token) => boolean)[] = [];
+    const firstPositions = new Map<string, number | undefined>();
+    for (const piece of row) {
+      if (piece.kind !== 'words') {
+        tests.push(({ word, pair }) => isSpelled(piece, word, pair));
+        continue;
+      }
+      const positions = new Set<number | undefined>();
+      for (const { open, fields } of piece.lists) {
+        if (fields?.has(attribute.position) === false) continue;
+        for (const position of positionsIn(open())) positions.add(position);
+        if (meter.isDue) yield;
+      }
+      if (positions.size === 0) return;
+      tests.push(({ word, pair, isPaired }) => {
+        if (isPaired) return piece.word === word || piece.word === pair;
+        if (!firstPositions.has(word)) firstPositions.set(word, positionsIn(index.word(word))[0]);
+        return positions.has(firstPositions.get(word));
+      });
+    }
+    const last = row.at(-1)!;
+    const skips = (token: Token): boolean =>
+      last.kind === 'words' && isStopWord(index.definition, token.word);
+    for (let first = 0; first < tokens.length; first++) {
+      let [at, found] = [first, 0];
+      for (; at < tokens.length && found < row.length; at++) {
+        if (meter.isDueAfter(2)) yield;
+        if (found > 0 && skips(tokens[at]!)) continue;
+        if (!tests[found]!(tokens[at]!)) break;
+        found++;
+      }
+      if (found < row.length) continue;
+      // A pair stands at its first character.
+      if (tokens[at - 1]!.pair === (last.kind === 'words' ? last.word : last.text)) at++;
+      tokens[first]!.isMatch = true;
+      for (let next = first + 1; next < at; next++) {
+        const [before, token] = [tokens[next - 1]!, tokens[next]!];
+        token.isJoined = before.isMatch && PIECE_GAP.test(text.slice(before.to, token.from));
+        token.isMatch ||= token.isJoined || !skips(token);
+      }
+    }
   }
 
   /**

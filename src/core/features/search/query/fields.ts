@@ -74,6 +74,7 @@ export function indexedValues(
   document: number,
 ): Exact[] | string[] {
   index.demandBuilt(attribute);
+  index.demandWhole(attribute, meter.keys);
   const indexed = index.document(document);
   const values = attribute.type === 'TAG' ? indexed.tags(attribute) : indexed.numbers(attribute);
   meter.count(LOOKUP_STEPS + indexed.steps);

@@ -39,6 +39,8 @@ const FUZZY_DISTANCE_MAX = 3;
 const MEANINGLESS = ',.!?/&#+^`<>=';
 /** What the JavaScript library of LangGraph's store writes between a namespace and a key. */
 const WITH_KEY = ')) (@key:{';
+/** Such a mark separates the terms of a query, but `AC/DC` is one word to its reader. */
+const INSIDE_WORD = /^[\w\x80-\xff][,!?/&#+^`<>=][\w\x80-\xff]$/;
 /** A number is one word, with its sign and its point. */
 const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
@@ -58,6 +60,9 @@ class Parser {
   #rules: WordRules;
   /** The text of the last term, with its backslashes. */
   #written = '';
+  /** Whether only a punctuation mark lies between that term and the word before it, or the word after it. */
+  #follows = false;
+  #isFollowed = false;
   #depth = 0;
   #nearest: Nearest | null = null;
 
@@ -251,10 +256,13 @@ class Parser {
   /** `term` is the one that was read last. */
   #clauseOf(term: Term): Clause {
     if (this.#rules === 'names') return nameClause(term);
-    const own: Clause =
+    const split: Clause =
       this.#rules === 'plain'
         ? { kind: 'word', term }
         : splitTerm(this.#scanner, term, this.#written, this.#index.stopWords);
+    const isPiece = split.kind === 'word' && (this.#follows || this.#isFollowed);
+    const own: Clause = isPiece ? { kind: 'piece', term, follows: this.#follows } : split;
+    this.#follows = this.#isFollowed = false;
     if (this.#synonyms === null || term.kind !== 'exact') return own;
     return joined('or', [own, ...this.#synonymsOf(foldCase(term.text), this.#synonyms)]);
   }
@@ -292,6 +300,10 @@ class Parser {
     const text = sign + this.#wordOrParameter();
     this.#written = sign + this.#written;
     const end = scanner.takeAdjacent('*') ? ANY_RUN : '';
+    if (scanner.level >= SINCE.completeSearches) {
+      this.#follows = INSIDE_WORD.test(scanner.text.slice(Math.max(0, at - 2), at + 1));
+      this.#isFollowed = INSIDE_WORD.test(scanner.text.slice(scanner.at - 1, scanner.at + 2));
+    }
     return start + end === '' ? { kind: 'exact', text } : patternTerm(start + text + end);
   }
 
@@ -309,6 +321,7 @@ class Parser {
       term = this.#term();
       if (term.kind !== 'exact' || foldCase(term.text) === 'ismissing') {
         scanner.at = at;
+        this.#follows = this.#isFollowed = false;
         break;
       }
       scanner.countTerms(1);

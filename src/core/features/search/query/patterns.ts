@@ -11,6 +11,12 @@ export const ANY_CHARACTER = '\ufffe';
 /** A comparison with a pattern can pause after so many of its steps. */
 const PAUSE_STEPS = 65_536;
 
+/** As in Redis, a shorter prefix, suffix or infix of a word matches nothing. */
+const AFFIX_BYTES_MIN = 2;
+
+export const isShortAffix = (pattern: string): boolean =>
+  pattern.replaceAll(ANY_RUN, '').length < AFFIX_BYTES_MIN;
+
 /** The text with which every match of a pattern starts. */
 export function literalStart(pattern: string): string {
   const end = pattern.search(/[\ufffe\uffff]/);

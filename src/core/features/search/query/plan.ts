@@ -8,7 +8,7 @@
 import type { Attribute } from '../definitions/definition.ts';
 import type { Exact } from '../definitions/numbers.ts';
 import type { NumberRange, Postings } from '../definitions/reader.ts';
-import type { VectorClause } from './syntax.ts';
+import type { Term, VectorClause } from './syntax.ts';
 
 /** The documents with one term of the index. */
 export interface List {
@@ -38,6 +38,15 @@ export type Plan = { readonly size: number } & (
       readonly lists: readonly WordList[];
       readonly weight: number;
       readonly word: string;
+      /** It continues the word of the part before it. */
+      readonly follows: boolean;
+    }
+  /** The matches of `part` that have the terms in a row in one of the attributes (spelling.ts). */
+  | {
+      readonly kind: 'spelled';
+      readonly part: Plan;
+      readonly terms: readonly Term[];
+      readonly attributes: readonly Attribute[];
     }
   | { readonly kind: 'lists'; readonly lists: readonly List[]; readonly weight: number }
   /** The documents with a number in one of the ranges that passes the test. */

@@ -25,7 +25,14 @@ import { queryVectorFault } from '../vectors/distances.ts';
 import { EXPANSIONS_MAX, shown } from './limits.ts';
 import { LOOKUP_STEPS, type SearchMeter } from './meter.ts';
 import type { QueryOptions } from './options.ts';
-import { ANY_RUN, charactersOf, isNear, literalStart, matchesPattern } from './patterns.ts';
+import {
+  ANY_RUN,
+  charactersOf,
+  isNear,
+  isShortAffix,
+  literalStart,
+  matchesPattern,
+} from './patterns.ts';
 import {
   intersection,
   type List,
@@ -47,8 +54,6 @@ interface Scope {
   readonly isPhonetic: boolean | null;
 }
 
-/** As in Redis, a shorter prefix, suffix or infix of a word matches nothing. */
-const AFFIX_BYTES_MIN = 2;
 /** An open list takes about 2 KiB. So a plan keeps only this many, and opens the others again. */
 const OPEN_LISTS_MAX = 1024;
 const NEEDS_PHONETIC = 'The field does not support phonetics. Declare it with PHONETIC dm:en';
@@ -57,9 +62,6 @@ const NEEDS_INDEXEMPTY =
 
 /** A closure of its own, because closures of one function share what any of them keeps. */
 const constant = (postings: Postings) => (): Postings => postings;
-
-const isShortAffix = (pattern: string): boolean =>
-  pattern.replaceAll(ANY_RUN, '').length < AFFIX_BYTES_MIN;
 
 export class Planner {
   /** The names under which the query's vector clauses show their distances. */
@@ -124,7 +126,11 @@ export class Planner {
     this.#meter.count(1 + (definition.attributes.length >>> 3));
     const attribute = attributeNamed(definition, name);
     if (attribute !== null) this.#index.demandBuilt(attribute);
-    if (attribute !== null && (type === null || attribute.type === type)) return attribute;
+    if (attribute !== null && (type === null || attribute.type === type)) {
+      // Naming a text only sets the scope of words, which may not use it.
+      if (type !== 'TEXT') this.#index.demandWhole(attribute, this.#meter.keys);
+      return attribute;
+    }
     if (!isStrict) return null;
     const fault = attribute === null ? 'Unknown field' : `Expected a ${type} field`;
     refuse(`${fault} at offset ${offset} near ${shown(name)}`);
@@ -193,7 +199,15 @@ export class Planner {
       }
       case 'word':
       case 'name':
-        return yield* this.#word(clause.term, scope, clause.kind === 'name');
+        return yield* this.#word(clause.term, scope, clause.kind);
+      case 'piece': {
+        const plan = yield* this.#word(clause.term, scope, clause.kind);
+        return plan?.kind === 'words' ? { ...plan, follows: clause.follows } : plan;
+      }
+      case 'spelled': {
+        const part = (yield* this.#plan(clause.part, scope)) ?? NOTHING;
+        return { ...clause, part, attributes: this.#textsIn(scope), size: part.size };
+      }
       case 'phrase':
         return yield* this.#phrase(clause.words, scope);
       case 'tags':
@@ -236,20 +250,27 @@ export class Planner {
     return stemOf(stemmingOf(storeOf(this.#meter.keys)).stemmers!, language, word);
   }
 
+  /** The attributes in which a word counts. It refuses one that a document lacks for its size. */
+  #textsIn({ fields }: Scope): Attribute[] {
+    const texts = this.#texts.filter(({ position }) => fields?.has(position) ?? true);
+    for (const text of texts) this.#index.demandWhole(text, this.#meter.keys);
+    return texts;
+  }
+
   #isDropped(word: string): boolean {
     return !this.#options.keepsStopWords && isStopWord(this.#index.definition, word);
   }
 
   #wordsPlan(all: readonly WordList[], { weight }: Scope, word = ''): Plan {
     const lists = all.filter(({ size, fields }) => size > 0 && fields?.size !== 0);
-    return { kind: 'words', lists, weight, word, size: totalSize(lists) };
+    return { kind: 'words', lists, weight, word, follows: false, size: totalSize(lists) };
   }
 
   #exactWord(word: string, scope: Scope, isStemmed: boolean): Plan | null {
     if (this.#isDropped(word)) return null;
     const index = this.#index;
     const { fields } = scope;
-    const texts = this.#texts.filter(({ position }) => fields?.has(position) ?? true);
+    const texts = this.#textsIn(scope);
     this.#meter.count(LOOKUP_STEPS + (this.#texts.length >>> 2) + (word.length >>> 3));
     if (word === '' && !texts.some(({ flags }) => flags.has('INDEXEMPTY')))
       refuse(NEEDS_INDEXEMPTY);
@@ -276,14 +297,16 @@ export class Planner {
     return sound === null ? [] : [this.#list(() => this.#index.sound(sound), scope.fields)];
   }
 
-  *#word(term: Term, scope: Scope, isName: boolean): Job<Plan | null> {
+  *#word(term: Term, scope: Scope, kind: 'word' | 'name' | 'piece'): Job<Plan | null> {
+    const isName = kind === 'name';
     const index = this.#index;
     const text = isName ? term.text : foldCase(term.text);
     const isStemmed = !isName && !this.#options.isVerbatim && !this.#options.hasOnlySynonyms;
+    if (term.kind !== 'exact' || text === '') this.#textsIn(scope);
     if (isName && text === '')
       return this.#wordsPlan([this.#list(() => index.word(''), scope.fields)], scope);
     if (term.kind === 'exact') return this.#exactWord(text, scope, isStemmed);
-    if (term.kind === 'pattern' && isShortAffix(text)) return NOTHING;
+    if (term.kind === 'pattern' && kind !== 'piece' && isShortAffix(text)) return NOTHING;
     const lists: WordList[] = [];
     const add = (word: string) => lists.push(this.#list(() => index.word(word), scope.fields));
     yield* this.#expand({ ...term, text }, (prefix) => index.words(prefix), add);

@@ -15,7 +15,7 @@ import type { Clause, Term } from './syntax.ts';
 // biome-ignore format: a table
 const TYPES: Readonly<Record<Plan['kind'], string>> = {
   all: 'WILDCARD', and: 'INTERSECT', or: 'UNION', not: 'NOT', optional: 'OPTIONAL', words: 'TEXT',
-  lists: 'TAG', numbers: 'NUMERIC', keys: 'ID-LIST', within: 'VECTOR',
+  lists: 'TAG', numbers: 'NUMERIC', keys: 'ID-LIST', within: 'VECTOR', spelled: 'FILTER',
 };
 /** Roughly the memory of one part of the profile. */
 const PART_BYTES = 512;

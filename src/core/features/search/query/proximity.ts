@@ -21,6 +21,7 @@ function* addPositions(meter: SearchMeter, plan: Plan, wanted: Positions): Job {
   if (plan.kind === 'and' || plan.kind === 'or') {
     for (const part of plan.parts) yield* addPositions(meter, part, wanted);
   }
+  if (plan.kind === 'spelled') yield* addPositions(meter, plan.part, wanted);
   if (meter.isDueAfter(1)) yield;
   if (plan.kind !== 'words') return;
   for (const { open, fields } of plan.lists) {

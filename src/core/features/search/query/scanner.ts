@@ -2,6 +2,7 @@
 
 import { parseDouble } from '../../../../base/double.ts';
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { isBlank } from '../../../commands/inline.ts';
 import { type Exact, exactIn } from '../definitions/numbers.ts';
@@ -132,10 +133,18 @@ export class Scanner {
     const from = this.at;
     for (this.word(); this.isAfterWord; this.word()) {
       JOINER.lastIndex = this.at;
-      if (!JOINER.test(this.text)) break;
+      if (!JOINER.test(this.text) && !this.#isAtApostrophe) break;
       this.at++;
     }
     return this.text.slice(from, this.at);
+  }
+
+  /** From level 9, one between two words belongs to a term too. */
+  get #isAtApostrophe(): boolean {
+    const { text, at, level } = this;
+    return (
+      level >= SINCE.completeSearches && text[at] === "'" && isWordByte(text.charCodeAt(at + 1))
+    );
   }
 
   field(): FieldName {

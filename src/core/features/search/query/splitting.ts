@@ -6,11 +6,15 @@
  * 2. A document may have the whole term as one word, because of backslashes. That matches too.
  * 3. A term with backslashes is found by its words only if they follow each other, and if at least two
  *    of them are no stop words. Otherwise the name `a\.b` would find the name `b`.
+ * 4. From level 9, the pieces count as one word for the least length of a prefix, so `XR-2*` has enough, and `’` joins two.
+ *    A prefix such as `plug-i*` also finds a stop word, which only the text has (spelling.ts).
  */
 import { refuse } from '../../../budget/refusal.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { hasEscapedSeparator, type WordRules, Words } from '../text/words.ts';
-import { ANY_RUN } from './patterns.ts';
+import { ANY_RUN, isShortAffix } from './patterns.ts';
 import type { Scanner } from './scanner.ts';
+import { isSpelled } from './spelling.ts';
 import type { Clause, Term } from './syntax.ts';
 
 /** A word of a term. The first character of a pair stands for the pair, which fewer documents have. */
@@ -27,6 +31,9 @@ interface Piece {
 const ONE_WORD = /^\w*$/;
 const ASCII_SEPARATOR = /[^\w\x80-\xff]/;
 const JOINING_GAP = /^[!-+\--~]?$/;
+/** The typographic one, U+2019. */
+const APOSTROPHE = '\xe2\x80\x99';
+const BLANK = /[\0- ]/;
 const WILDCARD = /[\ufffe\uffff]/;
 const IN_A_ROW = { weight: 1, slop: 0, isInOrder: true, isPhonetic: null } as const;
 
@@ -63,17 +70,40 @@ function termOf(whole: Term, { text, isPaired, gap, isAtEnd }: Piece, isFirst: b
   return { kind: start + end === '' ? 'exact' : 'pattern', text: start + text + end };
 }
 
-/** Rule 1. */
-function clauseOf(term: Term, pieces: readonly Piece[], isOneRow: boolean): Clause {
+/** Rule 4: the clause for a row of pieces, or else its other pieces beside a stop word that fits its pattern. */
+function orWithStopWord(clause: Clause, terms: Term[], stopWords: ReadonlySet<string>): Clause {
+  const isStop = (term: Term): boolean =>
+    term.kind === 'pattern' && stopWords.values().some((word) => isSpelled(term, word, null));
+  const others = terms.filter((term) => !isStop(term));
+  if (others.length === terms.length) return clause;
+  const parts = others.map((term): Clause => ({ kind: 'piece', term, follows: false }));
+  return joined('or', [clause, { kind: 'spelled', part: joined('and', parts), terms }]);
+}
+
+/** Rule 1. `stopWords` is null if rule 4 does not apply. */
+function clauseOf(
+  term: Term,
+  pieces: readonly Piece[],
+  isOneRow: boolean,
+  stopWords: ReadonlySet<string> | null,
+): Clause {
   const rows: Piece[][] = [];
   for (const piece of pieces) {
-    if (rows.length > 0 && (isOneRow || JOINING_GAP.test(piece.gap))) rows.at(-1)!.push(piece);
+    const isJoined =
+      JOINING_GAP.test(piece.gap) || (stopWords !== null && piece.gap === APOSTROPHE);
+    if (rows.length > 0 && (isOneRow || isJoined)) rows.at(-1)!.push(piece);
     else rows.push([piece]);
   }
-  const word = (it: Piece): Clause => ({ kind: 'word', term: termOf(term, it, it === pieces[0]) });
+  const termAt = (it: Piece): Term => termOf(term, it, it === pieces[0]);
+  const word = (it: Piece): Clause =>
+    stopWords === null
+      ? { kind: 'word', term: termAt(it) }
+      : { kind: 'piece', term: termAt(it), follows: it !== pieces[0] && !BLANK.test(it.gap) };
   const clauses = rows.map((row): Clause => {
     const part = joined('and', needed(row).map(word));
-    return part.kind === 'word' ? part : { kind: 'attributes', part, ...IN_A_ROW };
+    if (part.kind !== 'and') return part;
+    const inRow: Clause = { kind: 'attributes', part, ...IN_A_ROW };
+    return stopWords === null ? inRow : orWithStopWord(inRow, needed(row).map(termAt), stopWords);
   });
   return joined('and', clauses);
 }
@@ -123,9 +153,12 @@ export function splitTerm(
   const kept = pieces.filter((piece) => piece.isPaired || !stopWords.has(piece.text));
   const isEscaped = hasEscapedSeparator(text);
   if (isEscaped && !kept.some(({ gap }, n) => n > 0 && gap !== '')) return whole;
-  const parts = clauseOf(term, pieces, isEscaped);
+  const isShort = term.kind === 'pattern' && isShortAffix(term.text);
+  const hasRule4 = scanner.level >= SINCE.completeSearches && !isShort;
+  if (hasRule4 && term.kind === 'pattern') scanner.countTerms(stopWords.size >>> 6);
+  const parts = clauseOf(term, pieces, isEscaped, hasRule4 ? stopWords : null);
   const startsName = term.kind === 'pattern' && !term.text.startsWith(ANY_RUN);
-  const isOneWord = parts.kind === 'word' && parts.term.text.length === term.text.length;
+  const isOneWord = 'term' in parts && parts.term.text.length === term.text.length;
   const mayBeWhole = kept.length > 0 && !isOneWord && (startsName || ASCII_SEPARATOR.test(text));
   return mayBeWhole ? joined('or', [whole, parts]) : parts;
 }

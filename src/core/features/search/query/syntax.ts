@@ -41,6 +41,10 @@ export type Clause =
   | ({ readonly kind: 'attributes'; readonly part: Clause } & Attributes)
   /** A name keeps its case, and has no stem. */
   | { readonly kind: 'word' | 'name'; readonly term: Term }
+  /** A piece of a longer word. A pattern may then be of any length. With `follows`, the clause before it is a piece of the same word. */
+  | { readonly kind: 'piece'; readonly term: Term; readonly follows: boolean }
+  /** The matches of `part` whose text has these terms in a row, with its stop words. */
+  | { readonly kind: 'spelled'; readonly part: Clause; readonly terms: readonly Term[] }
   /** Folded words that must follow each other. Without any, it asks for an empty text. */
   | { readonly kind: 'phrase'; readonly words: readonly string[] }
   | { readonly kind: 'tags'; readonly field: FieldName; readonly terms: readonly Term[] }

@@ -44,8 +44,9 @@ export class StoredDocuments {
     const state = this.#state;
     const cell = new IndexTree(state).get(headOf(definition) + KIND.DOCUMENT + u32(document));
     if (cell === null) return null;
-    const { key, vectorBytes } = new DocumentCell(cell);
-    if (vectorBytes === 0) return [];
+    const content = new DocumentCell(cell);
+    if (content.vectorBytes === 0) return [];
+    const [key, leftOut] = [content.key, content.leftOut()];
     const draft = this.#draft ?? new Draft(state.budget);
     this.#draft = draft;
     draft.begin(state);
@@ -56,7 +57,9 @@ export class StoredDocuments {
     const progress = this.#builds.progressOf(definition);
     // A step of the first pass that has paused has not yet moved its progress past this key.
     const count = (found.hashHigh >= progress.built && progress.ahead) || progress.passed;
-    const attributes = wanted.filter(({ vector, position }) => vector !== null && position < count);
+    const attributes = wanted.filter(
+      ({ vector, position }) => vector !== null && position < count && !leftOut.includes(position),
+    );
     const spend = (work: number): void => {
       state.budget.spent += work;
     };

@@ -275,6 +275,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'apex_disk_full{job="apex-kv",instance="kv1:9001"}', values: 0x9 1x20 }
+    alert_rule_test:
+      - { alertname: ApexDiskFull, eval_time: 6m, exp_alerts: [] }
+      - alertname: ApexDiskFull
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 has a full disk. It falls behind until it has room, and writes fail
+                if a majority of the disks is full.
+              remedy: >-
+                Free or add space on its data disk. It then catches up by itself.
+
+  - interval: 1m
+    input_series:
       - {
           series: 'process_resident_memory_bytes{job="apex-kv",instance="kv1:9001"}',
           values: 900x30,

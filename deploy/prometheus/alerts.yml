@@ -232,6 +232,17 @@ groups:
           remedy: >-
             Free or add space on its data disk. Never delete files in the data directory.
 
+      - alert: ApexDiskFull
+        expr: apex_disk_full == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has a full disk. It falls behind until it has room, and writes fail
+            if a majority of the disks is full.
+          remedy: >-
+            Free or add space on its data disk. It then catches up by itself.
+
       - alert: ApexMemoryNearlyFull
         expr: |
           process_resident_memory_bytes / apex_memory_limit_bytes > 0.85

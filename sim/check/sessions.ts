@@ -49,6 +49,8 @@ interface Session {
 /** These statuses have no effect, and a retry may still apply. */
 const REFUSALS: ReadonlySet<number> = new Set([
   STATUS.QUOTA_EXCEEDED,
+  STATUS.MEMORY_FULL,
+  STATUS.DISK_FULL,
   STATUS.SEQUENCE_BEYOND_WINDOW,
   STATUS.SESSIONS_FULL,
   STATUS.RESULTS_FULL,

@@ -24,6 +24,7 @@ import { READ_MUTANTS } from './reads.ts';
 import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
+import { ROOM_MUTANTS } from './room.ts';
 import { ROUTING_MUTANTS } from './routing.ts';
 import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
@@ -55,6 +56,7 @@ const BUGS: readonly Mutant[] = [
   ...COLLECTION_MUTANTS,
   ...RANGE_MUTANTS,
   ...EVICTION_MUTANTS,
+  ...ROOM_MUTANTS,
   ...VECTOR_MUTANTS,
   ...MIXED_FEATURE_MUTANTS,
   ...DATA_FEATURE_MUTANTS,

@@ -9,6 +9,7 @@ import { CATALOG_GROUP, type Member } from '../../src/core/types.ts';
 import { guaranteedDurability } from '../../src/core/wal/queue.ts';
 import type { WalState } from '../../src/core/wal/state.ts';
 import { wal } from '../../src/core/wal/step.ts';
+import { findGroup } from '../../src/node/common.ts';
 import type { AdminRequest, StepObserver } from '../../src/node/contract.ts';
 import { type Group, isReturning } from '../../src/node/group.ts';
 import { Node } from '../../src/node/node.ts';
@@ -33,6 +34,7 @@ import {
 } from '../check/invariants/request-completion.ts';
 import { checkSnapshots } from '../check/invariants/snapshot-durability.ts';
 import { checkWhole } from '../check/invariants/state-hash.ts';
+import { StoreSizeCheck } from '../check/invariants/store-size.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
 import { ColdReadCheck } from '../check/invariants/value-files.ts';
 import { WaiterOrder } from '../check/invariants/waiter-order.ts';
@@ -108,6 +110,7 @@ export class Cluster {
   #formed: ClusterId | null = null;
   readonly #draws = new TimeoutDraws();
   readonly #sessions = new SessionCheck();
+  readonly #sizes = new StoreSizeCheck();
   readonly #guards = new Map<NodeId, NodeChecks>();
   readonly #stepCheckers = new Map<NodeId, StepSpec>();
   readonly #nodes = new Map<NodeId, Node>();
@@ -270,6 +273,8 @@ export class Cluster {
         noteResults(lane, first);
         if (this.#allowsDataLoss || this.corrupted.has(id)) return;
         this.#sessions.applied(group, entry, lane, first);
+        const { state } = this.#nodes.get(id)!;
+        this.#sizes.applied(state, findGroup(state, group)!, entry);
       },
     };
     if (sink === null) return checkers;
@@ -403,6 +408,7 @@ export class Cluster {
     }
     if (state.phase !== 'serving') return;
     this.#service.afterTurn(state, this.hasDamagedFrames, hasSyncedInTurn);
+    this.#sizes.afterTurn(state);
     this.#promotions.afterTurn(state, this.#stateOf);
     const isNews = !this.#recovered.has(node) || this.#recoveries.afterTurn(state);
     if (isNews || this.#turns >= this.#nextDiskCheck) this.#checkDisk(node);

@@ -225,6 +225,8 @@ const FIRST_LEVELS = {
   ownHashSecrets: 9,
   /** A document that is too large for a search index is refused, and a stored one is indexed by its other attributes. A word that is split into pieces is one word for prefixes and HIGHLIGHT. */
   completeSearches: 9,
+  /** An entry says how far it may grow the store, so no burst of writes exceeds the memory, the disks or `maxmemory`. */
+  ceilings: 9,
 };
 
 /** The first feature level that has each capability. */

@@ -76,8 +76,10 @@ export function applyCommitted(node: NodeState): void {
     if (storeBudget.isSpent) node.firstGroup = (first + 1) % groups.length;
   }
   node.mustStoresRest = storeBudget.spent >= LONG_TURN_BUDGETS * storeBudget.limit;
-  // A long entry may be filling the memory.
-  if (node.pausedJob !== null && node.values.isActive) requestHousekeeping(node);
+  // A long entry, or the replay of many, may be filling the memory faster than its periodic check.
+  const isHeavy = storeBudget.spent >= storeBudget.limit;
+  if (isHeavy) node.values.isUrgent = true;
+  if (isHeavy || (node.pausedJob !== null && node.values.isActive)) requestHousekeeping(node);
   if (isApplying) notePart(node, 'apply', since);
 }
 

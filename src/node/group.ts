@@ -32,6 +32,7 @@ import type { Requester } from './requester.ts';
 import type { ReadBatchBuilder, ReadRows, Rows, WriteBatchBuilder } from './requests/batch.ts';
 import type { Route, Routing } from './route.ts';
 import type { GroupEffects } from './script-effects/state.ts';
+import type { GroupRoom } from './storage/room-reports.ts';
 
 export interface Group {
   readonly id: GroupId;
@@ -58,6 +59,7 @@ export interface Group {
   readonly logClock: LogClock;
   readonly batch: TurnBatch;
   readonly proposals: Proposals;
+  readonly room: GroupRoom;
   readonly readRounds: ReadRounds;
   readonly route: Route;
   /** The route's. */

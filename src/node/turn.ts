@@ -52,6 +52,7 @@ import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { watchMemory } from './storage/memory-room.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
+import { forgetRooms, watchRoom } from './storage/room.ts';
 import { prefetchLogged } from './values/prefetch.ts';
 import { moveValues } from './values/step.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
@@ -76,11 +77,14 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
     if (node.phase !== 'serving') continueBoot(node);
     continueBootstrap(node); // bootstrap or join a cluster once its id is durable
     tickMachines(node); // run the timers that are due
-    if (now >= node.space.pollAt) {
+    const isPoll = now >= node.space.pollAt;
+    if (isPoll) {
       watchMemory(node); // measure the stores, and tell the members if memory is short
       limitRequestMemory(node); // allow no request that is too large for a member
     }
     watchDiskSpace(node); // poll free disk space
+    if (isPoll) watchRoom(node); // tell the leaders how far their groups may grow here
+    forgetRooms(node); // any input that is not a request may have changed the room
     if (node.space.level !== 'ample') transferIfDiskShort(node);
   }
   noteLeaderContact(node);

@@ -37,9 +37,11 @@ function awaitsRead({ groups }: NodeState, { store, raft, logReads }: Group): bo
   return groups.some((group) => group.logReads.awaitedBytes > 0);
 }
 
-/** The disk's completion of a batch of values, or of a read of one, causes a turn. */
+/** The disk's completion of a batch of values, or of a read of one, causes a turn. A full disk is polled. */
 const awaitsValueFile = (node: NodeState, group: Group): boolean =>
-  (node.values.isBehind && node.values.batches > 0) || awaitsValues(node, group);
+  (node.values.isBehind && node.values.batches > 0) ||
+  node.space.memory.isBlocked ||
+  awaitsValues(node, group);
 
 function mayAwaitEffects(node: NodeState, { effects, raft, routing, readRounds }: Group): boolean {
   const { stream } = routing;

@@ -8,11 +8,11 @@
  *
  * witness.ts compares collections. This finds bugs that all replicas share, which comparing replicas with each other cannot.
  */
-
 import { InvariantViolation } from '../../../src/base/assert.ts';
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
+import { ceilingsAt, decodeCeilings } from '../../../src/core/ceilings.ts';
 import { FLAGS_AT } from '../../../src/core/command.ts';
 import type { Session } from '../../../src/core/engine/sessions/sessions.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
@@ -149,9 +149,15 @@ export class ReferenceChecker {
     if (store !== null) this.transactions.changed(store);
     const isOfCommands = store !== null && header.kind === ENTRY_KIND.COMMANDS;
     const commands = isOfCommands ? commandsOf(entry, header) : [];
-    const answers = commands.map((command) =>
-      command === null ? answer(STATUS.MALFORMED) : this.#apply(store!, command),
-    );
+    const mayHaveCeilings = isOfCommands && store.settings.featureLevel >= SINCE.ceilings;
+    const offset = mayHaveCeilings ? ceilingsAt(entry) : 0;
+    const lacksMemory = offset === 0 ? [] : this.#witness!.lead(entry);
+    if (store !== null) store.ceilings = offset === 0 ? null : decodeCeilings(entry, offset);
+    const answers = commands.map((command, ordinal) => {
+      if (command === null) return answer(STATUS.MALFORMED);
+      store!.lacksMemory = lacksMemory[ordinal] === true;
+      return this.#apply(store!, command);
+    });
     const firstFlags = commands.length > 0 ? entry[ENTRY_HEADER_BYTES + FLAGS_AT]! : 0;
     if (store?.endEntry(firstFlags) === true) this.transactions.changed(store);
     if (store !== null) this.evictions.afterEntry(this.#index, store);

@@ -10,6 +10,7 @@
  */
 
 import { SINCE } from '../../../src/core/capabilities.ts';
+import type { Ceilings } from '../../../src/core/ceilings.ts';
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
 import { OPERATION, type Settings, STATUS } from '../../../src/core/types.ts';
@@ -60,6 +61,10 @@ interface Stamped {
 }
 
 export class ReferenceStore {
+  /** The ceilings of the running entry. */
+  ceilings: Ceilings | null = null;
+  /** The witness has refused the running command at the pinned ceiling (witness.ts). */
+  lacksMemory = false;
   readonly keys: KeySpace;
   readonly sessions: ReferenceSessions;
   readonly etcd: ReferenceEtcd;
@@ -124,9 +129,11 @@ export class ReferenceStore {
 
   /** Goes on with an index and with etcd's keys. Returns whether there was an index to build. */
   endEntry(firstFlags = 0): boolean {
-    const lacksMemory =
+    const isFlagged =
       this.settings.featureLevel >= SINCE.memoryLimits &&
       (firstFlags & COMMAND_FLAG.FOR_MEMORY) !== 0;
+    const lacksMemory = isFlagged || this.ceilings?.isMemoryShort === true;
+    this.lacksMemory = false;
     const draft = new Draft(this);
     buildStep(draft, this.keys, this.#expiredPerEntryMax);
     if (draft.isChanged) this.revision++;
@@ -343,6 +350,7 @@ export class ReferenceStore {
     const before = this.#keyBytes();
     const catalogBefore = this.keys.bytesIn(CATALOG);
     const quotaBytes = limitOf(this);
+    const bytesBefore = this.keys.logicalBytes;
     try {
       const result = run();
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
@@ -350,28 +358,40 @@ export class ReferenceStore {
       if (draft.isChanged) this.search.recount();
       const { libraryBytes } = draft.request;
       const added = this.#keyBytes() + libraryBytes - before;
-      if (!draft.isChanged || added <= 0 || draft.request.hasReturned) return result;
-      const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
-      if (growthRefusal !== null && added > diskMargin) throw new Stopped(growthRefusal);
-      if (added <= draft.request.recordBytesMax) return result;
-      const copyRoom = draft.request.copiesCluster ? this.#copyRoom() : null;
-      if (copyRoom !== null) {
-        if (copyRoom + Math.min(this.search.bytes, this.settings.quotaBytes) >= libraryBytes)
-          return result;
-        throw new Stopped(STATUS.QUOTA_EXCEEDED);
-      }
-      const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
+      if (!draft.isChanged || draft.request.hasReturned) return result;
       const bytes =
         this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
-      const ceiling = this.etcd.ceilingOfOthers(quotaBytes);
-      if (bytes <= ceiling + (draft.request.hasMargin ? margin : 0)) return result;
-      if (draft.request.isAfterPop && bytes <= ceiling + Math.floor(margin / 2)) return result;
-      throw new Stopped(STATUS.QUOTA_EXCEEDED);
+      if (added > 0) {
+        const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
+        if (growthRefusal !== null && added > diskMargin) throw new Stopped(growthRefusal);
+        const isRecord = added <= draft.request.recordBytesMax;
+        if (!isRecord && !this.#fitsQuota(draft, quotaBytes, bytes))
+          throw new Stopped(STATUS.QUOTA_EXCEEDED);
+        const { hasMargin, isAfterPop } = draft.request;
+        const margins = isRecord ? 4 : hasMargin ? 1 : isAfterPop ? 0.5 : 0;
+        const { logical, status } = this.ceilings ?? { logical: null, status: 0 };
+        const top = logical && logical.bytes + Math.floor(margins * logical.marginBytes);
+        if (top !== null && bytesBefore + added > top) throw new Stopped(status);
+      }
+      if (this.lacksMemory) throw new Stopped(STATUS.MEMORY_FULL);
+      return result;
     } catch (thrown) {
       if (!(thrown instanceof Stopped)) throw thrown;
       draft.undo();
       return answer(thrown.status);
     }
+  }
+
+  /** Whether the quota allows a request that has made the store this large. */
+  #fitsQuota({ request }: Draft, quotaBytes: number, bytes: number): boolean {
+    const copyRoom = request.copiesCluster ? this.#copyRoom() : null;
+    if (copyRoom !== null)
+      return (
+        copyRoom + Math.min(this.search.bytes, this.settings.quotaBytes) >= request.libraryBytes
+      );
+    const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
+    const allowed = request.hasMargin ? margin : request.isAfterPop ? Math.floor(margin / 2) : 0;
+    return bytes <= this.etcd.ceilingOfOthers(quotaBytes) + allowed;
   }
 
   /** What a group that a restore or an importer fills may still take. It is null in any other group. */

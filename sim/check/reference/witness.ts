@@ -3,7 +3,7 @@
  *
  * The state hash covers the bytes of pages and of etcd's records, which the reference does not have. So it takes that part
  * from this store, after it has compared every result and every collection that an entry changed.
- * Until a log has a collection, this only keeps its entries.
+ * Until a log has a collection or a ceiling, this only keeps its entries.
  */
 
 import type { Millis } from '../../../src/base/units.ts';
@@ -12,9 +12,13 @@ import { store as machine } from '../../../src/core/apply/step.ts';
 import { Sum } from '../../../src/core/engine/digest.ts';
 import { clearStoreOut, newStoreOut, type StoreState } from '../../../src/core/engine/state.ts';
 import { liveKeys, recordsDigest } from '../../../src/core/engine/totals.ts';
+import { entryIndex } from '../../../src/core/entry.ts';
+import { APPLY_ERRORS } from '../../../src/core/etcd/command.ts';
+import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
-import { PAGES } from '../../../src/core/types.ts';
+import { PAGES, STATUS } from '../../../src/core/types.ts';
+
 import { snowball } from '../../../src/stemmers/snowball.ts';
 import { SIMULATED_SCRIPTS } from '../../world/scripts.ts';
 import { violate } from '../online/violate.ts';
@@ -67,14 +71,34 @@ export class Witness {
     });
   }
 
+  /**
+   * Applies an entry that has ceilings ahead of the reference, which cannot reckon the pinned bytes without
+   * pages. Returns for each command whether the pinned ceiling may have refused it.
+   */
+  lead(entry: Uint8Array): boolean[] {
+    const { memoryRefusals } = this.#state.ceilings;
+    this.#catchUp(entry);
+    const { writes } = this.#out;
+    const hasRefused = this.#state.ceilings.memoryRefusals > memoryRefusals;
+    const isRefusal = (row: number): boolean =>
+      writes.status[row] === STATUS.MEMORY_FULL ||
+      (writes.status[row] === STATUS.ETCD_ERROR &&
+        APPLY_ERRORS[writes.value(row)[0]!] === ETCD_ERROR.NO_SPACE);
+    return Array.from({ length: writes.count }, (_, row) => hasRefused && isRefusal(row));
+  }
+
+  #catchUp(entry: Uint8Array): void {
+    for (const next of [...(this.#waiting ?? []), entry]) this.apply(next);
+    this.#waiting = null;
+  }
+
   /** The reference has just applied the entry, and has given these answers. */
   follow(entry: Uint8Array, answers: readonly Answer[], reference: ReferenceStore): Structure {
     if (this.#waiting !== null && !reference.keys.hasHadCollections) {
       this.#waiting.push(entry);
       return { pages: 0, digest: new Sum() };
     }
-    for (const next of [...(this.#waiting ?? []), entry]) this.apply(next);
-    this.#waiting = null;
+    if (this.#state.appliedIndex < entryIndex(entry)) this.#catchUp(entry);
     const { writes } = this.#out;
     for (const [row, expected] of answers.entries()) {
       const [status, revision] = [writes.status[row]!, writes.revision[row]!];

@@ -157,6 +157,9 @@ test('a worker records the job that it has popped, but a producer is refused', (
   const job = JSON.stringify({ id: '6f1c2a7e-93b4-4d58-a0c1-5e7f8b9d2c34' });
   client.ask(['RPUSH', 'celery', job, job]);
   expect(flood(scenario, client)).toMatch(REFUSED);
+  // The last batch has left room for smaller writes.
+  for (let n = 0; client.ask(['SET', `rest${n}`, VALUE])[0] === OK; n++) scenario.pass(20);
+  scenario.pass(200);
   const worker = connect(one);
   worker.ask('BRPOP celery 1');
   const record = worker.ask(

@@ -23,6 +23,8 @@ export function replayEntry(
   const [group, index] = [state.config.group, entryIndex(entry)];
   if (omissions?.stopsBefore(group, index)) return false;
   const skipped = omissions?.skippedIn(entry) ?? [];
+  // A ceiling must not refuse a write because a skipped request has left more data in the store.
+  if (skipped.length > 0) state.ceilings.areIgnored = true;
   const edited = skipped.length === 0 ? entry : withoutRequests(entry, skipped, state.settings!);
   markEntry(group, index);
   state.scratch.command.keyAt = 0;

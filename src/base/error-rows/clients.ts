@@ -156,7 +156,7 @@ export const REQUESTS = {
   ),
   MEMORY_FULL: notApplied(
     EXIT.OVERLOADED,
-    'The keys and other data that cannot move to disk fill the memory of a node, and no key may be evicted.',
+    'The write does not fit into the memory of a node, beside the keys and other data that cannot move to disk or be evicted.',
     'Delete keys, allow eviction, or give more memory to the nodes that `kv status` names. Reads, deletes and pops still work.',
   ),
   BAD_SETTING: notApplied(

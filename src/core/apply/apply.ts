@@ -23,6 +23,7 @@ import { assert } from '../../base/assert.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import { SINCE } from '../capabilities.ts';
+import { ceilingsAt } from '../ceilings.ts';
 import { COMMAND_FLAG, type CommandView, FLAGS_AT, readCommand } from '../command.ts';
 import { advanceChain } from '../engine/chain.ts';
 import { CHANGE } from '../engine/change-lane.ts';
@@ -31,6 +32,7 @@ import { endEntry } from '../engine/collections/garbage.ts';
 import { firstToExpire, hasCapability, hasLeaseClock, newTable } from '../engine/databases.ts';
 import { removeExpiredFields } from '../engine/expire-fields.ts';
 import { Notifier } from '../engine/notifier.ts';
+import { enterCeilings } from '../engine/quota/ceilings.ts';
 import {
   dropExcessValues,
   dropSilentValues,
@@ -100,10 +102,15 @@ export function applyEntry(
   const header = validateEntry(state, entry);
   state.budget.spent += WORK.KEY + entry.length;
   reportTo(state, out);
+  const hasLevel = state.settings !== null && state.settings.featureLevel >= SINCE.ceilings;
+  const ceilings = hasLevel && header.kind === ENTRY_KIND.COMMANDS ? ceilingsAt(entry) : 0;
+  if (ceilings > 0) enterCeilings(state, entry, ceilings);
   advanceTime(state, header);
   const expired = state.fence.holdsExpiry ? 0 : removeExpiredKeys(state, 0);
-  expireSessions(state);
-  dropSilentValues(state);
+  if (state.sessions.count > 0) {
+    expireSessions(state);
+    dropSilentValues(state);
+  }
   if (header.kind === ENTRY_KIND.CONFIGURATION) applyConfiguration(state, entry);
   else if (header.kind === ENTRY_KIND.FORMATION) applyFormation(state, entry);
   const reads = batch === null ? null : new ReadCursor(batch);
@@ -167,6 +174,7 @@ function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
   state.changes = null;
   state.history = null;
   state.notifier = null;
+  state.ceilings.current = null;
   state.appliedTerm = header.term;
   state.appliedIndex = header.index;
   freeSome(state, FREED_PER_ENTRY + 2 * header.count);
@@ -181,7 +189,8 @@ function* workAndEnd(state: StoreState, { entry, header }: EntryRun): Job {
   const hasFlags = header.kind === ENTRY_KIND.COMMANDS && header.count > 0;
   const flags = hasFlags ? entry[ENTRY_HEADER_BYTES + FLAGS_AT]! : 0;
   const hasLevel = state.settings !== null && state.settings.featureLevel >= SINCE.memoryLimits;
-  yield* state.hooks.endEntry!(state, hasLevel && (flags & COMMAND_FLAG.FOR_MEMORY) !== 0);
+  const isFlagged = hasLevel && (flags & COMMAND_FLAG.FOR_MEMORY) !== 0;
+  yield* state.hooks.endEntry!(state, isFlagged || state.ceilings.current?.isMemoryShort === true);
   yield* endEntry(state);
 }
 

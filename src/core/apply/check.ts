@@ -22,6 +22,7 @@ import {
   readRecord,
   unitsOfRecord,
 } from '../engine/table/record.ts';
+import { RecordShare } from '../engine/table/record-share.ts';
 import { SHARDS, type Shard, shardOf } from '../engine/table/shard.ts';
 import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX, type Slab } from '../engine/table/slab.ts';
 import { logicalBytesOf, type Table } from '../engine/table/table.ts';
@@ -49,10 +50,26 @@ export function checkWholeStore(state: StoreState): void {
     let logicalBytes = table.database === PAGES ? (state.hooks.derived?.bytes ?? 0) : 0;
     for (let shard = 0; shard < SHARDS; shard++) logicalBytes += checkShard(state, table, shard);
     assert(logicalBytes === table.logicalBytes, 'internal', 'logical bytes miscounted');
+    checkPinned(state, table);
   }
   state.sessions.check();
   state.slab.check();
   checkMemory(state);
+}
+
+/** Ceilings are judged by these sums, so they must follow from the records alone. */
+function checkPinned({ slab }: StoreState, table: Table): void {
+  const share = new RecordShare(slab.blocks, table.database);
+  let [storedBytes, movableBytes] = [0, 0];
+  for (const shard of table.shards) {
+    for (let slot = shard.usedFrom(0); slot < shard.length; slot = shard.usedFrom(slot + 1)) {
+      share.read(shard.slots[2 * slot + 1]!, 0, 0);
+      storedBytes += share.storedBytes;
+      if (!share.isLease) movableBytes += share.movableBytes;
+    }
+  }
+  const isRight = storedBytes === table.logicalBytes + table.surplusBytes;
+  assert(isRight && movableBytes === table.movableBytes, 'internal', 'pinned bytes miscounted');
 }
 
 /** Checks for leaks: all allocated memory belongs to a record of a table or of a paused commit. */

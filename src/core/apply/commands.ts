@@ -8,7 +8,7 @@
  *    condition failed, the id for a new session, and otherwise 0.
  * 4. A row's value is the current value if a condition failed. INCREMENT returns the new number and
  *    APPEND the new length, both in decimal ASCII.
- * 5. The quota rejects only writes that would raise the logical bytes above it.
+ * 5. The quota rejects only writes that would raise the logical bytes above it. So do the entry's ceilings.
  *
  * INCREMENT and APPEND keep the deadline. PUT and COMPARE_AND_SWAP clear it. Only PUT and DELETE
  * accept a key that holds a collection.
@@ -30,8 +30,9 @@ import {
   storeRecord,
 } from '../engine/changes.ts';
 import { hasCapability, select } from '../engine/databases.ts';
+import { fitsEasily, judgeGrowth, pinnedBytesMax } from '../engine/quota/ceilings.ts';
 import { countedBytes } from '../engine/quota/margins.ts';
-import { noteRefusal } from '../engine/quota/refusals.ts';
+import { noteRefused } from '../engine/quota/refusals.ts';
 import { newSessionId } from '../engine/sessions/session-ids.ts';
 import type { Session } from '../engine/sessions/sessions.ts';
 import { setSettings } from '../engine/settings.ts';
@@ -368,7 +369,7 @@ function rewriteValue(
   else storeRecord(state);
 }
 
-/** Checks the pending write against the size limit and the quota. Returns a status. */
+/** Checks the pending write against the size limit, the quota and the ceilings. Returns a status. */
 function checkLimits(state: StoreState): number {
   const { record, write } = state.scratch;
   const { table } = state;
@@ -376,10 +377,13 @@ function checkLimits(state: StoreState): number {
   if (valueBytes > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
   const before = table.address === 0 ? 0 : logicalBytesOf(record, table.level);
   const addedBytes = write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES - before;
+  if (addedBytes <= 0 || fitsEasily(state, addedBytes)) return STATUS.OK;
   const isOverQuota = countedBytes(state, state.limitBytes) + addedBytes > state.limitBytes;
-  if (addedBytes <= 0 || !isOverQuota) return STATUS.OK;
-  noteRefusal(state, state.quotaRefusals.keys, addedBytes);
-  return STATUS.QUOTA_EXCEEDED;
+  const pinned = Math.min(addedBytes, pinnedBytesMax(write.keyBytes));
+  const status = isOverQuota
+    ? STATUS.QUOTA_EXCEEDED
+    : judgeGrowth(state, { logical: addedBytes, pinned });
+  return status === STATUS.OK ? status : noteRefused(state, status, addedBytes);
 }
 
 /** Pushes `status` with the located record's value, or with no value if the key is absent. */

@@ -25,6 +25,7 @@ import { type Hooks, joinHooks, type Operation, renewHooks, type StoreFeature } 
 import { LeaseClock } from './lease-clock.ts';
 import type { MessageTarget } from './messages.ts';
 import type { Notifier } from './notifier.ts';
+import { StoreCeilings } from './quota/ceilings.ts';
 import type { QuotaRefusal } from './quota/refusals.ts';
 import { Removals } from './removals.ts';
 import { Sessions } from './sessions/sessions.ts';
@@ -160,6 +161,7 @@ export interface StoreState {
   limitBytes: number;
   /** The size at which the group counts as full. It is below `limitBytes` while a feature makes room by itself. */
   targetBytes: number;
+  readonly ceilings: StoreCeilings;
   readonly fence: Fence;
   /** The stores of a node share it. */
   readonly budget: Budget;
@@ -332,6 +334,7 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     operations: new Map(operations.map((operation) => [operation.code, operation])),
     limitBytes: 0,
     targetBytes: 0,
+    ceilings: new StoreCeilings(),
     fence: { isRestoring: false, refusesWrites: false, holdsExpiry: false },
     budget,
     paused: null,

@@ -4,6 +4,7 @@ import { DATABASES } from '../types.ts';
 import { Sum } from './digest.ts';
 import type { Removals } from './removals.ts';
 import type { Sessions } from './sessions/sessions.ts';
+import { UNPINNED_BYTES } from './table/pinned.ts';
 import type { Table } from './table/table.ts';
 
 interface Tables {
@@ -47,6 +48,22 @@ export function storedBytes({
 }: Tables & { readonly removals: Removals }): number {
   let bytes = removals.bytes;
   for (const table of tables) bytes += table.logicalBytes + table.surplusBytes - table.coldBytes;
+  return bytes;
+}
+
+/** About the memory that the records need after all values that can leave have left. All replicas agree on it. */
+export function pinnedBytes({ tables }: Tables): number {
+  let bytes = 0;
+  for (const { logicalBytes, surplusBytes, movableBytes, keys } of tables) {
+    bytes += logicalBytes + surplusBytes - movableBytes - UNPINNED_BYTES * keys;
+  }
+  return bytes;
+}
+
+/** The length of the values that can leave memory, and are still there. */
+export function hotBytes({ tables }: Tables): number {
+  let bytes = 0;
+  for (const table of tables) bytes += Math.max(0, table.movableBytes - table.coldBytes);
   return bytes;
 }
 

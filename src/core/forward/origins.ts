@@ -8,7 +8,7 @@
  *
  * The mark is 0, or 1 + 2 × (sequence − floor). Neither is a valid command size. Bytes 2 and 3 of
  * the entry's header hold the number of origins plus one. Zero means that the entry may lack origins
- * that a follower asked for.
+ * that a follower asked for. From feature level 9 on, the last origin may hold the entry's ceilings (../ceilings.ts).
  */
 import { getU16, getU32, getU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../entry.ts';
@@ -42,10 +42,16 @@ export function addOrigin(origins: Origin[], batch: BatchName, row: number, ordi
   else origins.push({ batch, row, ordinal, count: 1 });
 }
 
-/** Writes all origins of an unsealed entry into its last bytes, which must be zero. */
-export function writeOrigins(entry: Uint8Array, origins: readonly Origin[]): void {
-  putU16(entry, ORIGIN_COUNT_AT, origins.length + 1);
-  let at = entry.length - origins.length * ORIGIN_BYTES;
+/** Writes all origins of an unsealed entry, and its encoded ceilings, into its last bytes, which must be zero. */
+export function writeOrigins(
+  entry: Uint8Array,
+  origins: readonly Origin[],
+  ceilings: Uint8Array | null = null,
+): void {
+  const rows = origins.length + (ceilings === null ? 0 : 1);
+  putU16(entry, ORIGIN_COUNT_AT, rows + 1);
+  if (ceilings !== null) entry.set(ceilings, entry.length - ORIGIN_BYTES);
+  let at = entry.length - rows * ORIGIN_BYTES;
   for (const { batch, row, ordinal, count } of origins) {
     if (batch.floor > 0) putU32(entry, at, 1 + 2 * (batch.sequence - batch.floor));
     putU16(entry, at + 4, batch.node);
@@ -66,6 +72,7 @@ export function readOrigins(entry: Uint8Array): Origin[] | null {
   const origins: Origin[] = [];
   for (let at = first; at < entry.length; at += ORIGIN_BYTES) {
     const node = getU16(entry, at + 4);
+    if (node === 0) break;
     const mark = getU32(entry, at);
     const sequence = getU64(entry, at + 16);
     const floor = mark === 0 ? 0 : sequence - (mark >>> 1);

@@ -28,6 +28,7 @@ export const REPAIR_TYPE = {
   SHORT: 6,
   POSITIONS: 7,
   MEMORY: 8,
+  ROOM: 9,
 } as const;
 /** Rows of one WANT. */
 export const WANTED_MAX = 512;

@@ -31,6 +31,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { hasSpaceFor } from '../storage/disk-space.ts';
+import { pauseBuilds } from '../storage/room.ts';
 import { cacheLimitBytes, pressedBytes } from './size.ts';
 import { Evictor, type InFlight } from './state.ts';
 import type { CacheView } from './view.ts';
@@ -242,6 +243,7 @@ function propose(
 ): void {
   const bytes = victims.list.entry(evictor.sweep.cacheKeys, isExhausted);
   writeOrigins(bytes, []);
+  pauseBuilds(node, group, bytes);
   const count = victims.list.commands;
   const entryKind = ENTRY_KIND.COMMANDS;
   const outcome = hasSpaceFor(node, bytes.length + entryBytes)

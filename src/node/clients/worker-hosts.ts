@@ -16,8 +16,8 @@ export const hostOf = ({ address }: Connection): string => address.replace(/:\d+
 export class WorkerHosts {
   /** There are workers, and a group is nearly full. requests/after-pop.ts keeps this current. */
   needMargin = false;
-  /** A member's memory is nearly full, so workers may need their margin far below the quota. */
-  isMemoryShort = false;
+  /** The memory, the disks or `maxmemory` are nearly full, so workers may need their margin far below the quota. */
+  isRoomShort = false;
   readonly #hosts = new Map<string, WorkerHost>();
 
   get isEmpty(): boolean {

@@ -27,6 +27,7 @@ import { isCutOff, presenceOf } from '../membership/hosts.ts';
 import { memberReport } from '../membership/report.ts';
 import { hasCaughtUp } from '../membership/steer.ts';
 import type { Route } from '../route.ts';
+import { MAXMEMORY_SLACK_SHARE, summedMaxmemory } from '../storage/room.ts';
 import type { PlacementView } from './view.ts';
 
 /** With the delay until the next update, an announcement comes twice in an election timeout. */
@@ -43,8 +44,9 @@ export function tellAll(node: PlacementView): void {
   for (const group of node.groups) if (isLeading(group)) announce(node, group);
 }
 
-/** In every turn. A new leader tells at once, so that requests find it. */
+/** In every turn. A new leader tells at once, so that requests find it. So does one whose size other leaders must know (storage/room.ts). */
 export function announceNews(node: PlacementView): void {
+  const stepBytes = (summedMaxmemory(node) * MAXMEMORY_SLACK_SHARE) / node.routes.length;
   for (const group of node.awake) {
     const { raft, route } = group;
     if (raft.leading === null) continue;
@@ -55,7 +57,11 @@ export function announceNews(node: PlacementView): void {
         (heard.term === raft.currentTerm &&
           heard.configuration === currentConfiguration(raft) &&
           (heard.isSettled || isChangePending(raft))));
-    if (!isTold) announce(node, group);
+    const isOutgrown =
+      stepBytes > 0 &&
+      heard?.term === raft.currentTerm &&
+      Math.abs(logicalBytes(group.store) - heard.bytes) > stepBytes;
+    if (!isTold || isOutgrown) announce(node, group);
   }
 }
 

@@ -29,6 +29,7 @@ import { hasHistoryWork } from '../../core/features/etcd/compaction.ts';
 import { etcdOf } from '../../core/features/etcd/share.ts';
 import { indexesOf } from '../../core/features/ranges/key-indexes.ts';
 import { hasSearchWork } from '../../core/features/search/index/background.ts';
+import { writeOrigins } from '../../core/forward/origins.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -36,6 +37,7 @@ import { pauseOf, stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { hasSpaceFor } from '../storage/disk-space.ts';
 import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
+import { roomOf } from '../storage/room.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 import type { ProposalsView, ProposingView } from './view.ts';
 
@@ -138,14 +140,14 @@ function mayExpire({ raft: { leading, log }, store }: Group): boolean {
 }
 
 function proposeEmpty(node: ProposingView, group: Group, entries: number): void {
+  // Without a command, only its ceilings can keep an entry from building a search index (rule 3).
+  const isShort = memoryLevelOf(node, group) >= MEMORY.SHORT && hasSearchWork(group.store);
+  const ceilings = isShort ? roomOf(node, group).encoded : null;
   for (let entry = 0; entry < entries; entry++) {
-    stepRaft(node, group, {
-      kind: 'propose',
-      entryKind: ENTRY_KIND.COMMANDS,
-      count: 0,
-      bytes: new Uint8Array(ENTRY_HEADER_BYTES),
-      wall: node.wall,
-    });
+    const bytes = new Uint8Array(ENTRY_HEADER_BYTES + (ceilings?.length ?? 0));
+    if (ceilings !== null) writeOrigins(bytes, [], ceilings);
+    const entryKind = ENTRY_KIND.COMMANDS;
+    stepRaft(node, group, { kind: 'propose', entryKind, count: 0, bytes, wall: node.wall });
   }
 }
 

@@ -1,11 +1,14 @@
 /**
- * At a full quota, the leader lets a worker record the job that it has taken, and hands out no job that
+ * When a group has no room, the leader lets a worker record the job that it has taken, and hands out no job that
  * could not be recorded (ADR 0033). A *record* is a write that quotes such a job (core/features/redelivery/marks.ts).
  *
- * 1. A record gets the flag RECORDS_JOB, so the quota does not refuse it. Other writes cannot take its room.
- * 2. Once records have added half a margin beyond the margin, blocking pops wait. The other half is for
- *    the jobs that are still running.
- * 3. Beyond that, each job has one more record of about its own size. So the growth has a bound.
+ * Workers have one reserve, which is counted in margins. The quota, the memory and the disks each have a margin of
+ * their own, and the limit that they have exceeded by the most margins decides.
+ *
+ * 1. A record gets the flag RECORDS_JOB, so it may use the whole reserve. Other writes get at most the first margin.
+ * 2. Once one and a half margins are used, blocking pops wait. The rest is for the jobs that are still running.
+ * 3. Beyond two margins, each job has one more record of about its own size.
+ * 4. The entries' ceilings end the reserve after four margins of the memory or the disks (storage/room.ts).
  */
 
 import { SINCE } from '../../core/capabilities.ts';
@@ -28,6 +31,7 @@ import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
+import { roomOf, usedMargins } from '../storage/room.ts';
 import type { ProposingView } from './view.ts';
 
 /** Sidekiq's id follows the job's arguments, and Celery's ends the job. */
@@ -39,15 +43,37 @@ const WORD_BYTES = 512;
 /** Rule 3: what a record may have beyond its job. Nothing holds back a pop that does not block. */
 const SLACK_BYTES = { AWAITED: 64 * 1024, OTHER: 512 };
 
+const POPS_WAIT_MARGINS = 1.5;
+const LAST_RECORD_MARGINS = 2;
+
+/** How many margins of the reserve are used. */
+function usedReserve(node: ProposingView, group: Group): number {
+  const { store } = group;
+  const excessBytes = heldPopsOf(store).takenJobs.excessBytes(store);
+  const ofQuota = excessBytes === 0 ? 0 : 1 + excessBytes / marginOf(store.limitBytes);
+  return isOverfull(node, group)
+    ? Number.POSITIVE_INFINITY
+    : Math.max(ofQuota, usedMargins(node, group));
+}
+
+/** Below feature level 9 no ceiling bounds the reserve, so this level of memory ends it. */
+const isOverfull = (node: ProposingView, group: Group): boolean =>
+  memoryLevelOf(node, group) >= MEMORY.OVERFULL && roomOf(node, group).ceilings === null;
+
+/** Whether the request is a worker's, and may run although the group has no room. It marks a record. */
+export function mayUseReserve(node: ProposingView, group: Group, request: RoutedRequest): boolean {
+  markIfRecord(node, group, request);
+  const flags = request.source[request.at + FLAGS_AT]!;
+  if ((flags & COMMAND_FLAG.RECORDS_JOB) !== 0) return true;
+  return (flags & COMMAND_FLAG.AFTER_POP) !== 0 && !isOverfull(node, group);
+}
+
 const isInUse = (store: StoreState, { operation }: RoutedRequest): boolean =>
   operation === OPERATION.COMMANDS && hasCapability(store, SINCE.popsNeedRoom);
 
 /** Whether the request is a blocked client's attempt that must wait (rule 2). */
 export function lacksRoom(node: ProposingView, group: Group, request: RoutedRequest): boolean {
-  const { store } = group;
-  if (!isInUse(store, request)) return false;
-  const hasQuota = 2 * heldPopsOf(store).takenJobs.excessBytes(store) <= marginOf(store.limitBytes);
-  if (hasQuota && memoryLevelOf(node, group) < MEMORY.OVERFULL) return false;
+  if (!isInUse(group.store, request) || usedReserve(node, group) <= POPS_WAIT_MARGINS) return false;
   const head = newCommandView();
   readCommand(request.source, request.at, request.at + request.bytes, head);
   if (head.keyBytes !== LABEL_BYTES && head.keyBytes !== LABELLED_TICKET_BYTES) return false;
@@ -56,12 +82,13 @@ export function lacksRoom(node: ProposingView, group: Group, request: RoutedRequ
 }
 
 /** Gives the request the flag RECORDS_JOB if it is a record (rules 1 and 3). */
-export function markIfRecord(node: ProposingView, store: StoreState, request: RoutedRequest): void {
+export function markIfRecord(node: ProposingView, group: Group, request: RoutedRequest): void {
+  const { store } = group;
   const { takenJobs } = heldPopsOf(store);
   if (takenJobs.generations.length === 0 || !isInUse(store, request)) return;
   const job = quotedJob(node, takenJobs.generations, request);
   if (job === null) return;
-  if (takenJobs.excessBytes(store) > marginOf(store.limitBytes)) {
+  if (usedReserve(node, group) > LAST_RECORD_MARGINS) {
     const bytesMax = job.bytes + (job.isAwaited ? SLACK_BYTES.AWAITED : SLACK_BYTES.OTHER);
     if (job.isSpent || request.bytes > bytesMax) return;
     job.isSpent = true;

@@ -9,10 +9,9 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
+import { ENTRY_KIND } from '../../core/entry.ts';
 import { evictionOf } from '../../core/features/eviction/eviction.ts';
-import { hasSearchWork } from '../../core/features/search/index/background.ts';
-import { addOrigin } from '../../core/forward/origins.ts';
+import { addOrigin, ORIGIN_BYTES, ORIGINS_MAX } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
@@ -26,38 +25,48 @@ import { levelRefusal } from '../replication/feature-level.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import {
-  copyOf,
-  type ReadRows,
-  type RoutedRequest,
-  type Rows,
-  type WriteBatch,
-} from '../requests/batch.ts';
+import { copyOf, type ReadRows, type RoutedRequest, type Rows } from '../requests/batch.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/replies.ts';
 import { withTicketKey } from '../requests/ticket-key.ts';
-import {
-  exceedsQuotaMax,
-  FREEING,
-  hasDiskSpace,
-  isRefusedForSpace,
-} from '../storage/disk-space.ts';
+import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
-import { lacksMemory, MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
+import { forgetRooms, pauseBuilds, refusalIn, roomOf } from '../storage/room.ts';
 import { exceedsShare } from '../storage/shares.ts';
-import type { LogSpaceView } from '../storage/view.ts';
 import { makeRoom } from './expiry.ts';
 import { gatherWrites } from './gathering.ts';
-import { lacksRoom, markIfRecord } from './job-records.ts';
+import { lacksRoom, markIfRecord, mayUseReserve } from './job-records.ts';
 import type { ProposalsView, ProposingView } from './view.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function addToBatch(node: ProposingView, group: Group, request: RoutedRequest): void {
   const code = refusalOf(node, group, request);
+  const isFull = code === 'MEMORY_FULL' || code === 'DISK_FULL';
   if (code === null) appendToBatch(node, group, request);
-  else if (code === 'MEMORY_FULL' && request.operation === OPERATION.COMMANDS)
-    addInFullMemory(node, group, request);
-  else if (code === 'DISK_FULL' && mayTryScripts(node, group, request))
-    appendWithFlags(node, group, request, COMMAND_FLAG.NO_GROWTH);
+  else if (isFull && request.operation === OPERATION.COMMANDS)
+    addWithoutRoom(node, group, request, code);
+  else refuseOne(node, request.requester, request.slot, code);
+}
+
+/**
+ * As at a full quota, workers may record their jobs. Only apply can tell whether another command adds data, so it
+ * runs with the flag NO_GROWTH. A full disk takes only scripts that way, because the others would fill the log.
+ */
+function addWithoutRoom(
+  node: ProposingView,
+  group: Group,
+  request: RoutedRequest,
+  code: 'MEMORY_FULL' | 'DISK_FULL',
+): void {
+  const { NO_GROWTH, FOR_MEMORY } = COMMAND_FLAG;
+  const { writeRefusal, ceilings } = roomOf(node, group);
+  const refusal = writeRefusal ?? levelRefusal(node, group, request);
+  const isOfMemory = code === 'MEMORY_FULL';
+  if (refusal !== null) refuseOne(node, request.requester, request.slot, refusal);
+  else if ((isOfMemory || ceilings !== null) && mayUseReserve(node, group, request))
+    appendToBatch(node, group, request);
+  else if (isOfMemory && hasCapability(group.store, SINCE.memoryLimits))
+    appendWithFlags(node, group, request, NO_GROWTH | FOR_MEMORY);
+  else if (node.summary.read(request).hasScripts) appendWithFlags(node, group, request, NO_GROWTH);
   else refuseOne(node, request.requester, request.slot, code);
 }
 
@@ -67,30 +76,9 @@ function appendWithFlags(node: ProposingView, group: Group, request: RoutedReque
   appendToBatch(node, group, copy);
 }
 
-/** As at a full quota, workers may record their jobs, and other commands run if they add nothing. */
-function addInFullMemory(node: ProposingView, group: Group, request: RoutedRequest): void {
-  const { AFTER_POP, RECORDS_JOB, NO_GROWTH, FOR_MEMORY } = COMMAND_FLAG;
-  markIfRecord(node, group.store, request);
-  const exempt = RECORDS_JOB | (memoryLevelOf(node, group) < MEMORY.OVERFULL ? AFTER_POP : 0);
-  const code = levelRefusal(node, group, request);
-  if (code !== null) refuseOne(node, request.requester, request.slot, code);
-  else if ((request.source[request.at + FLAGS_AT]! & exempt) !== 0)
-    appendToBatch(node, group, request);
-  else if (hasCapability(group.store, SINCE.memoryLimits))
-    appendWithFlags(node, group, request, NO_GROWTH | FOR_MEMORY);
-  else if (mayTryScripts(node, group, request)) appendWithFlags(node, group, request, NO_GROWTH);
-  else refuseOne(node, request.requester, request.slot, 'MEMORY_FULL');
-}
-
-/** Only apply can tell whether a script frees space or needs more. */
-const mayTryScripts = (node: ProposingView, group: Group, request: RoutedRequest): boolean =>
-  node.summary.read(request).hasScripts &&
-  spaceRefusal(node, group, OPERATION.DELETE) === null &&
-  levelRefusal(node, group, request) === null;
-
 export function appendToBatch(node: ProposingView, group: Group, given: RoutedRequest): void {
   const flags = given.source[given.at + FLAGS_AT]!;
-  if (group.store.isNearlyFull) markIfRecord(node, group.store, given);
+  if (group.store.isNearlyFull) markIfRecord(node, group, given);
   const hasEarlyTicket =
     (flags & COMMAND_FLAG.TICKET) !== 0 && !hasCapability(group.store, SINCE.defaultRedelivery);
   const request = hasEarlyTicket ? withTicketKey(given, null) : given;
@@ -103,7 +91,10 @@ export function appendToBatch(node: ProposingView, group: Group, given: RoutedRe
   }
   const { writes } = group.batch;
   const isStrict = group.raft.durability === 'strict';
-  const isFull = writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX;
+  // The request may bring one more origin, and the ceilings take the space of another.
+  const origins = writes.origins.length + 2;
+  const bodyBytes = writes.rows.count === 0 ? 0 : writes.bodyBytes + bytes + origins * ORIGIN_BYTES;
+  const isFull = bodyBytes > ENTRY_BODY_BYTES_MAX || origins > ORIGINS_MAX;
   // Writes may have been gathered before the durability became strict.
   if (isFull || (isStrict && writes.keptRows > 0)) proposeGroup(node, group);
   if (requester.origin !== null)
@@ -119,23 +110,12 @@ function refusalOf(node: ProposingView, group: Group, request: RoutedRequest): E
   const { operation } = request;
   const { store } = group;
   if (store.isNearlyFull && lacksRoom(node, group, request)) return 'QUOTA_EXCEEDED';
-  if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
+  const room = roomOf(node, group);
+  if (room.growthRefusal === null || refusalIn(room, operation) === null)
+    return levelRefusal(node, group, request);
   // What only removes keys counts as a DELETE, so that a lock can be released on a full disk.
   const judged = node.summary.read(request).onlyFrees() ? OPERATION.DELETE : operation;
-  return spaceRefusal(node, group, judged) ?? levelRefusal(node, group, request);
-}
-
-export function spaceRefusal(
-  node: LogSpaceView,
-  group: Group,
-  operation: number,
-): ErrorCode | null {
-  if (exceedsQuotaMax(group, operation)) return 'QUOTA_EXCEEDED';
-  if (isRefusedForSpace(node, group, operation)) return 'DISK_FULL';
-  if (node.space.memory.worstLevel < MEMORY.FULL || isRead(operation)) return null;
-  // A library needs a session for its deletes, and the number of sessions has a bound.
-  const mayGrow = !FREEING.has(operation) && operation !== OPERATION.OPEN_SESSION;
-  return mayGrow && lacksMemory(node, group) ? 'MEMORY_FULL' : null;
+  return refusalIn(room, judged) ?? levelRefusal(node, group, request);
 }
 
 export function proposeBatches(node: ProposalsView): void {
@@ -159,12 +139,16 @@ export function proposeGroup(node: ProposingView, group: Group): void {
     const unblocked = takeUnblockedReads(group);
     if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
   }
-  if (group.batch.writes.rows.count > 0) proposeWrites(node, group, group.batch.writes.take());
+  if (group.batch.writes.rows.count > 0) proposeWrites(node, group);
   else if (group.batch.reads.rows.count > 0)
     requestReadIndex(node, group, group.batch.reads.take());
 }
 
-function proposeWrites(node: ProposingView, group: Group, { bytes, rows }: WriteBatch): void {
+function proposeWrites(node: ProposingView, group: Group): void {
+  const room = roomOf(node, group);
+  const { bytes, rows } = group.batch.writes.take(room.encoded);
+  // The next group's room must count this entry.
+  if (room.maxmemoryBytes < Number.POSITIVE_INFINITY) forgetRooms(node);
   const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
   const limit = exceededLimit(node, group, bytes.length);
   if (limit === null) makeRoom(node, group, bytes);
@@ -192,14 +176,6 @@ function proposeWrites(node: ProposingView, group: Group, { bytes, rows }: Write
   noteQueue(node, rows);
   markProposed(node, rows, group, index);
   if (reads !== null) noteEntry(reads.rows, group, index);
-}
-
-/** Every entry builds a part of a new search index, which may need more memory than a member has. */
-function pauseBuilds(node: ProposingView, group: Group, entry: Uint8Array): void {
-  const { store } = group;
-  if (memoryLevelOf(node, group) < MEMORY.SHORT || !hasSearchWork(store)) return;
-  if (hasCapability(store, SINCE.memoryLimits))
-    entry[ENTRY_HEADER_BYTES + FLAGS_AT]! |= COMMAND_FLAG.FOR_MEMORY;
 }
 
 /** Measures the entry's first request, which usually waited longest. */

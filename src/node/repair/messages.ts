@@ -4,6 +4,7 @@
  * 1. Any node, in any role or state, sends an entry to a peer that requests it by its header.
  * 2. Only a leader approves discarding a store (discard-requests.ts).
  */
+
 import type { GroupId } from '../../base/units.ts';
 import { type PeerFrameView, peerFrameToStore } from '../../core/protocol/peer-frame.ts';
 import {
@@ -15,10 +16,12 @@ import {
   decodeWant,
   REPAIR_TYPE,
 } from '../../core/repair/codec.ts';
+import { decodeRoom } from '../../core/repair/room-report.ts';
 import type { Member } from '../../core/types.ts';
 import { findGroup, wake } from '../common.ts';
 import { noteLowSpace } from '../storage/disk-space.ts';
 import { noteMemoryReport } from '../storage/memory-room.ts';
+import { noteRoomReport } from '../storage/room-reports.ts';
 import { noteDiscardRequest } from './discard-requests.ts';
 import { receiveDiscardApproval, supplyEntries } from './log-repair.ts';
 import { answerSnapshotRequest } from './rebuild.ts';
@@ -62,6 +65,12 @@ export function receiveRepair(node: RepairView, view: PeerFrameView, from: Membe
       const report = decodeMemory(body);
       if (report === null) node.counters.badFrames++;
       else noteMemoryReport(node, from, report);
+      break;
+    }
+    case REPAIR_TYPE.ROOM: {
+      const [group, report] = [findGroup(node, view.group as GroupId), decodeRoom(body)];
+      if (report === null) node.counters.badFrames++;
+      else if (group !== null) noteRoomReport(node, group, from, report);
       break;
     }
     case REPAIR_TYPE.POSITIONS: {

@@ -22,6 +22,7 @@ import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
 import { readExtendsTimeouts } from '../requests/store-jobs.ts';
 import { GroupEffects } from '../script-effects/state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
+import { GroupRoom } from '../storage/room-reports.ts';
 import { routeOf } from './create-route.ts';
 import type { CreationView } from './view.ts';
 
@@ -192,6 +193,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
       staleReads: new ReadBatchBuilder(),
     },
     proposals: new Proposals(),
+    room: new GroupRoom(),
     readRounds: new ReadRounds(),
     route,
     routing: route.routing,

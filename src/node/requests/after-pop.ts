@@ -38,7 +38,7 @@ export function watchRoomForWorkers(node: CommonView): void {
   workers.needMargin = false;
   const settings = workers.isEmpty ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
   if (!settings) return;
-  workers.needMargin = workers.isMemoryShort;
+  workers.needMargin = workers.isRoomShort;
   for (const route of node.routes) workers.needMargin ||= isNearlyFull(route, settings);
 }
 
@@ -53,7 +53,7 @@ function isNearlyFull({ id, replica, heard }: Route, settings: Settings): boolea
  * nearly full, and needs that only while it refuses writes.
  */
 export function watchRoomForRecords({ groups, connections }: CommonView): void {
-  const { isMemoryShort } = connections.workers;
+  const { isRoomShort } = connections.workers;
   for (const { store } of groups) {
     if (store.settings === null) continue;
     const { limitBytes, quotaRefusals } = store;
@@ -61,7 +61,7 @@ export function watchRoomForRecords({ groups, connections }: CommonView): void {
     const isRefusing = quotaRefusals.keys.neededBytes > 0;
     const share = eviction === null ? NEARLY_FULL : 1;
     store.isNearlyFull =
-      isRefusing || isMemoryShort || countedBytes(store, limitBytes) >= share * limitBytes;
+      isRefusing || isRoomShort || countedBytes(store, limitBytes) >= share * limitBytes;
     // A follower must know the excess too, because it may become the leader.
     heldPopsOf(store).takenJobs.excessBytes(store);
   }

@@ -154,19 +154,20 @@ export class WriteBatchBuilder {
     this.#body.append(source, at, size);
   }
 
-  /** Returns a copy of the collected writes and starts a new batch. */
-  take(): WriteBatch {
+  /** Returns a copy of the collected writes, with the encoded ceilings, and starts a new batch. */
+  take(ceilings: Uint8Array | null = null): WriteBatch {
     this.keptRows = 0;
     const { rows, origins } = this;
     this.rows = this.#spare ?? new Rows();
     this.#spare = null;
     const { used } = this.#body;
-    const originBytes = origins.length * ORIGIN_BYTES;
+    const originRows = origins.length + (ceilings === null ? 0 : 1);
+    const originBytes = originRows * ORIGIN_BYTES;
     // An entry that has no space for its origins says so, and followers wait for our reply.
-    const isFitting = origins.length <= ORIGINS_MAX && used + originBytes <= ENTRY_BODY_BYTES_MAX;
+    const isFitting = originRows <= ORIGINS_MAX && used + originBytes <= ENTRY_BODY_BYTES_MAX;
     const length = ENTRY_HEADER_BYTES + used + (isFitting ? originBytes : 0);
     const bytes = this.#body.takeInto(this.#entries.blank(length), ENTRY_HEADER_BYTES);
-    if (isFitting) writeOrigins(bytes, origins);
+    if (isFitting) writeOrigins(bytes, origins, ceilings);
     clearList(origins);
     return { bytes, rows };
   }

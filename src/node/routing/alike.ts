@@ -13,11 +13,12 @@ import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { findGroup } from '../common.ts';
-import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
+import { appendToBatch } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { isScriptTag } from '../pubsub/script-counts.ts';
 import { offeredLevel } from '../replication/feature-level.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
+import { roomOf } from '../storage/room.ts';
 import type { RoutingView } from './view.ts';
 
 /** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
@@ -36,7 +37,7 @@ export function batchAlike(
   if (group.store.slab.cold.stubs > 0 && request.operation !== OPERATION.PUT) return row;
   const isGet = isRead(request.operation);
   if (isCommandList(request.operation)) {
-    const isShort = spaceRefusal(node, group, request.operation) !== null;
+    const isShort = !isGet && roomOf(node, group).growthRefusal !== null;
     const isUnsure = offeredLevel(node) > (group.store.settings?.featureLevel ?? 0);
     const isNearlyFull = connections.workers.needMargin && !isGet;
     if (isShort || isNearlyFull || isUnsure || connection.protocol.resp === null) return row;

@@ -21,6 +21,7 @@
  * 7. The log keeps dead segments for reuse only while the disk is far from short.
  * 8. A store with value files does reserve room for its next snapshot. Only that frees the files of a
  *    queue that drains.
+ * 9. A node is exhausted too while its stores wait for the disk to take their values (memory-room.ts).
  */
 
 import { type Millis, millis } from '../../base/units.ts';
@@ -82,6 +83,8 @@ export class DiskSpace {
   /** The free disk space that empty peers have named, by their ids. A new cluster's quota follows from it. */
   readonly offeredBytes = new Map<number, number>();
   readonly memory: MemoryRoom;
+  /** It changes whenever the groups' rooms must be measured again (room.ts). */
+  roomEpoch = 0;
 
   constructor(memory: MemoryRoom) {
     this.memory = memory;
@@ -162,6 +165,7 @@ export function hasVoteSpace(node: StorageView, bytes: number): boolean {
  * counts, because snapshots need it too.
  */
 function isSpaceGuaranteed(node: LogSpaceView, bytes: number): boolean {
+  if (node.space.memory.isBlocked) return false;
   const { segmentBytes } = node.config;
   const neededBytes = reservedBytes(node) + bytes + (segmentBytes * 3) / 8;
   if (neededBytes <= writableBytes(node.wal!)) return true;

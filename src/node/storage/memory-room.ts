@@ -13,11 +13,14 @@
  *    has at that moment. That size then stays, because freed memory does not return to the kernel at once.
  * 6. Large values can arrive faster than they leave. While enough of them can still leave, the stores may
  *    also use the memory of one request before the node is short or full.
+ * 7. If the disk takes no more values, the node reports no level, so that it stops no writes. It goes on until
+ *    its stores have used that memory too. It is then *blocked*: it applies and accepts no entry, and falls behind.
  */
 
 import { type Millis, millis } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { UNIT_BYTES } from '../../core/engine/table/blocks.ts';
+import { hotBytes, pinnedBytes } from '../../core/engine/totals.ts';
 import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
@@ -60,12 +63,19 @@ export class MemoryRoom {
   overfullBytes = 0;
   /** Moving values to the disk can still bring the stores down to their budget (rule 6). */
   canShrink = false;
+  /** The disk takes no more values, and the stores wait for it (rule 7). values/step.ts sets both. */
+  isDiskFull = false;
+  isBlocked = false;
+  /** The pinned bytes of all stores with which the node would be full, and the margin at that size. */
+  capacityBytes: number;
+  marginBytes = 0;
   reportAt = millis(0);
   /** The valid reports of other members, by their node ids. */
   readonly reports = new Map<number, HeardReport>();
 
   constructor(config: NodeConfig) {
     this.fullBytes = config.fullMemoryBytes;
+    this.capacityBytes = config.fullMemoryBytes;
     this.budgetBytes = config.storeMemoryBytesMax;
   }
 }
@@ -84,19 +94,45 @@ export function watchMemory(node: StorageView): void {
   const reusedBytes = Math.min(freeBytes, memory.fullBytes / MARGIN_SHARE);
   memory.usedBytes = memoryUseOf(node).memoryBytes + besideBytes - reusedBytes;
   const marginBytes = followMachine(node);
+  const leavingBytes =
+    node.ports.values == null ? 0 : sumOfTables(node, hotBytes, SINCE.valueFiles);
+  // The addition lets small writes fill the node, so that it raises its alarm.
+  const spareBytes = memory.fullBytes + marginBytes / 4 - (memory.usedBytes - leavingBytes);
+  memory.capacityBytes = sumOfTables(node, pinnedBytes) + spareBytes;
+  memory.marginBytes = marginBytes;
   const budgetBytes = Math.floor(memory.fullBytes * BUDGET_SHARE) - besideBytes;
   memory.budgetBytes = Math.max(0, Math.min(config.storeMemoryBytesMax, budgetBytes));
   const before = memory.level;
   if (before < MEMORY.FULL) memory.overfullBytes = memory.usedBytes + marginBytes;
-  memory.level = levelOf(memory, marginBytes, memory.canShrink ? config.requestMemoryBytes : 0);
+  const lentBytes = memory.canShrink ? Math.max(config.requestMemoryBytes, leavingBytes) : 0;
+  memory.level = memory.isDiskFull ? MEMORY.AMPLE : levelOf(memory, marginBytes, lentBytes);
   memory.worstLevel = memory.level;
   for (const [id, { until, level }] of memory.reports) {
     if (now >= until) memory.reports.delete(id);
     else memory.worstLevel = Math.max(memory.worstLevel, level);
   }
-  node.connections.workers.isMemoryShort = memory.worstLevel >= MEMORY.SHORT;
   if (memory.level !== before || now >= memory.reportAt) report(node, before);
 }
+
+/** Sums a figure over the stores from this feature level on, and over the states that they are loading. */
+function sumOfTables({ groups }: LogSpaceView, bytesOf: typeof pinnedBytes, levelMin = 0): number {
+  let bytes = 0;
+  for (const { store } of groups) {
+    const { settings, loading } = store;
+    if ((settings?.featureLevel ?? 0) >= levelMin) bytes += bytesOf(store);
+    if (loading !== null && (loading.head?.settings.featureLevel ?? 0) >= levelMin)
+      bytes += bytesOf(loading);
+  }
+  return bytes;
+}
+
+/** How many more bytes the stores may pin. It follows their growth since the last poll. */
+export const spareMemoryBytes = (node: LogSpaceView): number =>
+  node.space.memory.capacityBytes - sumOfTables(node, pinnedBytes);
+
+/** What the stores may borrow of the memory for one request (rule 7, and rule 5 of room.ts). */
+export const lentBytesOf = ({ config, space }: Pick<LogSpaceView, 'config' | 'space'>): number =>
+  Math.min(config.requestMemoryBytes, space.memory.fullBytes);
 
 /** Sets `fullBytes` by rule 5, and returns the margin that belongs to it. */
 function followMachine({ config, ports, space: { memory } }: StorageView): number {
@@ -156,9 +192,9 @@ export function memoryLevelOf({ space: { memory } }: LogSpaceView, group: Group)
   return level;
 }
 
+export const mayEvict = ({ store, evictor }: Group): boolean =>
+  evictionOf(store)?.isExhausted === false && evictor?.hasNoVictim !== true;
+
 /** Whether the group must not grow (rules 2 and 3). */
-export function lacksMemory(node: LogSpaceView, group: Group): boolean {
-  const mayEvict =
-    evictionOf(group.store)?.isExhausted === false && group.evictor?.hasNoVictim !== true;
-  return memoryLevelOf(node, group) >= (mayEvict ? MEMORY.OVERFULL : MEMORY.FULL);
-}
+export const lacksMemory = (node: LogSpaceView, group: Group): boolean =>
+  memoryLevelOf(node, group) >= (mayEvict(group) ? MEMORY.OVERFULL : MEMORY.FULL);

@@ -10,9 +10,11 @@
  * 4. After a lap of the hand that has found too little, the store counts as *exhausted*, and its hand
  *    rests for some time that grows with the lap's work.
  */
+
 import { crc32c } from '../../base/crc32c.ts';
 import { Batch, gather } from '../../core/engine/cold/spill.ts';
 import { maySpill } from '../../core/engine/state.ts';
+import { hotBytes } from '../../core/engine/totals.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import type { Replica, Steps } from './state.ts';
 import { startTask } from './tasks.ts';
@@ -75,6 +77,7 @@ export function spillSome(node: ValuesView, replica: Replica, excessBytes: numbe
   if (hasEndedLap || leavingBytes >= bytesMax) sealBatch(node, replica);
   if (!hasEndedLap) return true;
   replica.isExhausted = lap.takenBytes < lap.neededBytes;
+  replica.restingBytes = hotBytes(store);
   const restMs = Math.max(reclaimMs, lap.visits / VISITS_PER_REST_MS);
   replica.lapAt = replica.isExhausted ? node.now + restMs : 0;
   return !replica.isExhausted;

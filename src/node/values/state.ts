@@ -64,6 +64,8 @@ export class Replica {
   /** The last lap has taken less than was needed. The next one begins no sooner than `lapAt`. */
   isExhausted = false;
   lapAt = 0;
+  /** The least bytes of large values that the store has had in memory since that lap. */
+  restingBytes = 0;
   /** A task is reading one of its files from start to end, or removing some. */
   isSweeping = false;
   isRemoving = false;

@@ -8,13 +8,16 @@
  * Each node decides alone, and no result depends on it. While the data fits and no file exists, a
  * periodic comparison is all that runs. It moves records, so it follows the turn's last result.
  */
+
 import type { GroupId } from '../../base/units.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
 import { ALLOCATED_BYTES_MAX } from '../../core/engine/table/blocks.ts';
 import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
+import { hotBytes } from '../../core/engine/totals.ts';
 import { findGroup } from '../common.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import { snapshotsCompleted } from '../snapshots/snapshots.ts';
+import { lentBytesOf } from '../storage/memory-room.ts';
 import { serveExports } from './exports.ts';
 import { reviewFiles } from './garbage.ts';
 import { hasRoomForValues, mayGather, sealBatch, spillSome } from './spill.ts';
@@ -43,7 +46,10 @@ export function moveValues(node: ValuesView): void {
   if (values.tasks.length > 0) resumeTasks(node, isSlice);
   values.isUrgent = false;
   values.isBehind = false;
-  node.space.memory.canShrink = false;
+  const { memory } = node.space;
+  memory.canShrink = false;
+  memory.isDiskFull = false;
+  memory.isBlocked = false;
   values.isActive =
     isInUse(node) ||
     values.tasks.length + values.heldLoads.length + values.held.size + values.prefetchedBytes > 0;
@@ -77,12 +83,14 @@ function isInUse(node: ValuesView): boolean {
 
 function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
   const { values, config } = node;
-  const overBytes = replicas.reduce(
-    (sum, { store }) => sum + memoryBytesOf(store),
-    -budgetOf(node),
-  );
-  const isFarOver =
-    overBytes > Math.min(BEHIND_BATCHES * config.valueBatchBytes, budgetOf(node) / 4);
+  const { memory } = node.space;
+  const usedBytes = replicas.reduce((sum, { store }) => sum + memoryBytesOf(store), 0);
+  const overBytes = usedBytes - budgetOf(node);
+  const farBytes = Math.min(BEHIND_BATCHES * config.valueBatchBytes, budgetOf(node) / 4);
+  const isFarOver = overBytes > farBytes;
+  for (const replica of replicas) {
+    if (replica.isExhausted) noteNewValues(replica, usedBytes > memory.fullBytes ? farBytes : null);
+  }
   const canLeave = node.ports.values != null && hasRoomForValues(node);
   const excessBytes = overBytes - values.leavingBytes;
   const [giver] = replicas.filter((replica) => mayGather(node, replica)).sort(inOrderOfGiving);
@@ -103,9 +111,21 @@ function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
   }
   const isLeaving = values.batches > 0 || values.isUrgent;
   const hasMore = !replicas.every(({ isExhausted }) => isExhausted);
-  values.isBehind = isFarOver && isLeaving && hasMore;
-  node.space.memory.canShrink = canLeave && hasMore;
-  for (const { store } of replicas) store.slab.cold.mustLeave = isFarOver && canLeave && hasMore;
+  memory.canShrink = canLeave && hasMore;
+  memory.isDiskFull = node.ports.values != null && !canLeave;
+  memory.isBlocked = memory.isDiskFull && usedBytes > memory.fullBytes + lentBytesOf(node);
+  values.isBehind = memory.isBlocked || (isFarOver && isLeaving && hasMore);
+  const mustLeave = memory.isBlocked || (isFarOver && memory.canShrink);
+  for (const { store } of replicas) store.slab.cold.mustLeave = mustLeave;
+}
+
+/** No ceiling bounds the values that can leave. So an exhausted hand ends its rest once `bytesMax` of them have arrived. */
+function noteNewValues(replica: Replica, bytesMax: number | null): void {
+  const bytes = hotBytes(replica.store);
+  replica.restingBytes = Math.min(replica.restingBytes, bytes);
+  if (bytesMax === null || bytes <= replica.restingBytes + bytesMax) return;
+  replica.isExhausted = false;
+  replica.lapAt = 0;
 }
 
 /** Exhausted stores come last and take turns, or a large store of small keys would keep all others from giving. */

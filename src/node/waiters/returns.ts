@@ -2,8 +2,9 @@
  * Puts back what was popped for a client that has gone. It tries until that succeeds, also while the
  * quota is full. If a snapshot hides the outcome, it risks a second copy rather than a loss.
  */
+
 import { type Budget, WORK } from '../../core/budget/budget.ts';
-import { STATUS } from '../../core/types.ts';
+import { isLackOfRoom } from '../../core/ceilings.ts';
 import type { Route } from '../route.ts';
 import { maySend, type Result } from './requests.ts';
 import type { WaitersView } from './view.ts';
@@ -48,7 +49,7 @@ export class Returns {
       answered: (outcome) => {
         const isRefused = typeof outcome === 'string';
         if (isRefused) one.sendAt = node.now + node.config.heartbeatMs;
-        else if (outcome.lane.status[outcome.row] === STATUS.QUOTA_EXCEEDED) {
+        else if (isLackOfRoom(outcome.lane.status[outcome.row]!)) {
           one.sendAt = node.now + node.config.requestTimeoutMs;
         } else this.bytes -= PIECE_BYTES + one.pieces.shift()!.length;
         if (one.pieces.length > 0) this.#unsent.add(one);

@@ -335,7 +335,9 @@ function applied(node: HealthFacts, { now, lastAppliedAt }: Surroundings): Verdi
 /** Low space passes, because reads and deletes still work. With no space the log stalls. */
 function diskSpace(node: HealthFacts): Verdict {
   const { level, freeBytes } = node.space;
-  const detail = level === 'ample' ? level : `DISK_FULL: ${level}: ${freeBytes} bytes are free`;
+  const behind = level === 'exhausted' ? '. The node takes no entries until it has room' : '';
+  const detail =
+    level === 'ample' ? level : `DISK_FULL: ${level}: ${freeBytes} bytes are free${behind}`;
   return { isGood: level !== 'exhausted', detail };
 }
 

@@ -3,12 +3,15 @@
  * and the tools that end the refusal must reach it. The checks in health.ts cover the other causes,
  * such as a lost quorum.
  */
+
+import { FULL_BYTES } from '../../core/features/etcd/space.ts';
 import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { exceedsQuotaMax, lacksDiskSpace } from '../../node/storage/disk-space.ts';
 import { lacksMemory, MEMORY } from '../../node/storage/memory-room.ts';
 import { lacksQuota, remembersRefusal } from '../../node/storage/quota-alarm.ts';
+import { maxmemoryRoom } from '../../node/storage/room.ts';
 import type { LogSpaceView } from '../../node/storage/view.ts';
 import { hasSeveralGroups } from '../../runtime/catalog.ts';
 import { listText } from '../groups/texts.ts';
@@ -40,6 +43,7 @@ function quotaRefusal(node: LogSpaceView, span: 'now' | 'recent'): Refusal | nul
   const isFull = (group: Group): boolean =>
     lacksQuota(group.store) ||
     exceedsQuotaMax(group, OPERATION.PUT) ||
+    maxmemoryRoom(node, group) < Math.max(FULL_BYTES, group.store.quotaRefusals.keys.neededBytes) ||
     (span === 'recent' && remembersRefusal(group.store));
   const full = node.groups.filter(isFull);
   if (full.length === 0) return null;
@@ -54,10 +58,12 @@ function quotaRefusal(node: LogSpaceView, span: 'now' | 'recent'): Refusal | nul
 function diskRefusal(node: LogSpaceView): Refusal | null {
   if (!lacksDiskSpace(node)) return null;
   const { level, freeBytes } = node.space;
+  const behind =
+    level === 'exhausted' ? 'It takes no entries, and falls behind until it has room. ' : '';
   const text =
     level === 'ample'
       ? "DISK_FULL: writes are refused, because other nodes' disks are full"
-      : `DISK_FULL: ${level}: ${freeBytes} bytes are free on this node's disk. ` +
+      : `DISK_FULL: ${level}: ${freeBytes} bytes are free on this node's disk. ${behind}` +
         'Writes are refused unless a majority of the voters has space';
   return { reason: 'disk', text };
 }

@@ -389,6 +389,11 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     () => node.connections.unsentBytes,
   );
   gauge('apex_disk_free_bytes', 'Free space on the data disk.', freeBytes);
+  gauge(
+    'apex_disk_full',
+    'It is 1 while the data disk lacks its reserve, so that this node may fall behind.',
+    () => Number(node.space.level !== 'ample'),
+  );
   gauge('apex_wal_reserved_bytes', 'Disk space preallocated for the write-ahead log.', () =>
     node.wal === null ? 0 : reservedBytes(node.wal),
   );

@@ -1,12 +1,13 @@
 /** Causes the trouble of every shipped alert on real nodes, and fails if one is left out. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   closeSync,
   cpSync,
   openSync,
   readdirSync,
   renameSync,
+  statfsSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
@@ -101,6 +102,12 @@ const machine: Part = async (cluster, monitor) => {
     ]);
     await scrape();
     await send(cluster, 1, 1, () => 'SET key value');
+  });
+  await monitor.expect(['ApexDiskFull'], () => {
+    const [{ pid }, folder] = [cluster.member(1).process!, cluster.directory(1)];
+    const { blocks, bfree, bsize } = statfsSync(`/proc/${pid}/root${folder}`);
+    const size = `remount,size=${(blocks - bfree) * bsize + 48 * MIB}`;
+    execFileSync('nsenter', ['--target', `${pid}`, '--mount', 'mount', '-o', size, folder]);
   });
 };
 

@@ -21,6 +21,7 @@ interface Host {
   readonly time: number;
   readonly settings: Settings;
   readonly isRestoring: boolean;
+  readonly lacksMemory: boolean;
   readonly refusesEtcdWrites: boolean;
   readonly holdsEtcdLeases: boolean;
   readonly keys: { logicalBytes: number; hasHadCollections: boolean };
@@ -358,6 +359,7 @@ export class ReferenceEtcd {
       const value = put?.ignoreValue === true ? this.#find(put.key)?.value : put?.value;
       if (put !== null) growth += 2 * put.key.length + (value?.length ?? 0) + 384;
     }
+    if (growth > 0 && this.#host.lacksMemory) return firstError() ?? ETCD_ERROR.NO_SPACE;
     const error =
       firstError() ?? (growth === 0 || this.#makeRoom(growth) ? firstError() : ETCD_ERROR.NO_SPACE);
     const next = history.revision + 1;

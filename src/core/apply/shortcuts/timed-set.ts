@@ -1,7 +1,7 @@
 /**
  * Runs SET with a time to live straight on the table.
  *
- * It takes only the plain case: database 0, and no collection, expired key or full quota. Otherwise it
+ * It takes only the plain case: database 0, and no collection, expired key or lack of room. Otherwise it
  * changes nothing, and the command takes the general way.
  */
 
@@ -12,7 +12,7 @@ import { timeToLive } from '../../commands/frequent.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import type { Command } from '../../commands/row.ts';
 import { nextRevision, storeRecord } from '../../engine/changes.ts';
-import { countedBytes } from '../../engine/quota/margins.ts';
+import { fitsEasily } from '../../engine/quota/ceilings.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { HEAD_ONLY, hasPassed, isLarge, readRecord } from '../../engine/table/record.ts';
 import { logicalBytesOf } from '../../engine/table/table.ts';
@@ -47,8 +47,7 @@ function set(state: StoreState, { source, at, bytes, count }: Arguments, ms: num
     if (record.isTyped || hasPassed(record.deadline, logTime)) return false;
     addedBytes -= logicalBytesOf(record, table.level);
   }
-  if (addedBytes > 0 && countedBytes(state, state.limitBytes) + addedBytes > state.limitBytes)
-    return false;
+  if (addedBytes > 0 && !fitsEasily(state, addedBytes)) return false;
   write.key = source;
   write.keyAt = at[1]!;
   write.keyBytes = bytes[1]!;

@@ -70,6 +70,8 @@ class IdList {
 
 export class Pages {
   readonly slab: Slab;
+  /** The pages that the running request has created, less those that it has freed. Each request resets it. */
+  requestPages = 0;
   readonly #state: StoreState;
   readonly #undo: UndoLog;
   readonly #opened: number[] = [];
@@ -237,6 +239,7 @@ export class Pages {
   freePage(id: number): void {
     this.#isChanged = true;
     this.#freedPages.ids.push(id);
+    this.requestPages--;
   }
 
   /** The address of page META_ID, which the first call creates. */
@@ -366,6 +369,7 @@ export class Pages {
     this.#table().store(address);
     this.#table().leaveDigest(address, id);
     this.#newPages.ids.push(id);
+    this.requestPages++;
     return address;
   }
 

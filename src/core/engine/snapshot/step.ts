@@ -111,6 +111,7 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.snapshot = null;
   state.loading = null;
   state.vacated = null;
+  state.ceilings.bases = null;
   state.settings = head.settings;
   state.configuration = head.meta.configuration;
   state.appliedIndex = head.meta.index;

@@ -8,6 +8,7 @@
 import { TYPE } from '../../commands/collection.ts';
 import {
   CATALOG,
+  DATABASES,
   HELD_ELEMENTS_AT,
   HELD_MARK,
   HELD_NAME_BYTES,
@@ -15,6 +16,7 @@ import {
   PAGES,
   TRAIL_MARK,
 } from '../../types.ts';
+import { PAGE_BYTES, TRIM_BYTES } from '../collections/page.ts';
 import {
   discountOfTyped,
   EXPIRING,
@@ -23,6 +25,7 @@ import {
 } from '../collections/typed-value.ts';
 import { Element } from '../digest.ts';
 import type { Blocks } from './blocks.ts';
+import { MOVABLE_BYTES_MIN } from './pinned.ts';
 import {
   CRC_AT,
   coldLength,
@@ -49,6 +52,8 @@ export class RecordShare {
   /** Key, value and overhead as they are stored, and as the quota counts them up to level 5. */
   storedBytes = 0;
   logicalBytes = 0;
+  /** The length of the value, if a value of that size can leave memory in this table. Otherwise it is 0. */
+  movableBytes = 0;
   /** Only with `isTyped`: what the record counts less from level 6 on. */
   discountBytes = 0;
   isTyped = false;
@@ -102,6 +107,9 @@ export class RecordShare {
     this.element.end();
     this.storedBytes = keyBytes + valueBytes + KEY_OVERHEAD_BYTES;
     this.logicalBytes = this.#database === PAGES ? 0 : this.storedBytes;
+    const mayBePage = valueBytes <= PAGE_BYTES && (PAGE_BYTES - valueBytes) % TRIM_BYTES === 0;
+    const mayLeave = this.#database === PAGES ? !mayBePage : this.#database < DATABASES;
+    this.movableBytes = mayLeave && valueBytes >= MOVABLE_BYTES_MIN ? valueBytes : 0;
     if (this.#database === CATALOG) this.#readCatalog(view, at + HEAD_BYTES, keyBytes, valueBytes);
     this.isTyped = isTyped;
     this.isLease = false;

@@ -91,6 +91,8 @@ export class Table {
   typedKeys = 0;
   /** The length of the values that are in files. */
   coldBytes = 0;
+  /** The length of the values that can leave memory, whether or not they have (pinned.ts). */
+  movableBytes = 0;
   leaseKeys = 0;
   heldElements = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
@@ -513,10 +515,11 @@ export class Table {
   }
 
   #countRecord(address: number, sign: number): void {
-    const { storedBytes, logicalBytes, isTyped, heldElements } = this.#share;
+    const { storedBytes, logicalBytes, isTyped, heldElements, movableBytes } = this.#share;
     // A page counts 0, and -0 would make V8 change the table's shape and discard the code for it.
     if (logicalBytes > 0) this.logicalBytes += sign * logicalBytes;
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
+    if (movableBytes > 0 && !this.#share.isLease) this.movableBytes += sign * movableBytes;
     if (heldElements > 0) this.heldElements += sign * heldElements;
     if (isTyped) this.#countTyped(sign);
     if (storedBytes >= LARGE_BYTES) this.largeKeys.count(this.slab, address, storedBytes, sign);

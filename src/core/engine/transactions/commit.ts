@@ -2,6 +2,7 @@
 
 import { WORK } from '../../budget/budget.ts';
 import { TYPE } from '../../commands/collection.ts';
+import { COMMAND } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
 import { CATALOG, DATABASES, HELD_MARK, STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
@@ -16,6 +17,7 @@ import {
   takeRecord,
 } from '../changes.ts';
 import { select } from '../databases.ts';
+import { fitsEasily, judgeDraft, WRITTEN_PAGES_MIN } from '../quota/ceilings.ts';
 import { removalId } from '../removals.ts';
 import { setSettings } from '../settings.ts';
 import type { StoreState } from '../state.ts';
@@ -29,17 +31,27 @@ const NONE = new Uint8Array(0);
 
 const DISK_MARGIN_BYTES = 64 * 1024;
 
-const addsData = ({ addedBytes, scriptBytes }: Draft): boolean => addedBytes > scriptBytes;
-
 /** Whether a disk that is short of space refuses the request. */
 export const needsDiskSpace = ({ addedBytes, scriptBytes, hasMargin }: Draft): boolean =>
   addedBytes - scriptBytes > (hasMargin ? DISK_MARGIN_BYTES : 0);
 
 /** The quota refuses only a transaction that raises the logical bytes of the keys. */
-export function exceedsQuota(state: StoreState, draft: Draft): boolean {
-  const isRecord =
-    draft.recordBytesMax > 0 && draft.addedBytes - draft.scriptBytes <= draft.recordBytesMax;
-  return addsData(draft) && !isRecord && spareBytes(state, draft, draft.hasMargin) < 0;
+function exceedsQuota(state: StoreState, draft: Draft): boolean {
+  const keysBytes = draft.addedBytes - draft.scriptBytes;
+  return keysBytes > draft.recordBytesMax && spareBytes(state, draft, draft.hasMargin) < 0;
+}
+
+/** The status with which the quota or the entry's ceilings refuse the draft, or OK. */
+export function judgeRoom(state: StoreState, { draft, progress }: TxContext): number {
+  const { addedBytes, scriptBytes } = draft;
+  const replacesPages =
+    state.pages.requestPages >= WRITTEN_PAGES_MIN &&
+    !progress.onlyFrees &&
+    ((progress.command?.flags ?? 0) & COMMAND.CATALOG) === 0;
+  if (addedBytes <= scriptBytes && !replacesPages) return STATUS.OK;
+  const isPlain = addedBytes > 0 && scriptBytes === 0 && !draft.copiesCluster;
+  if (isPlain && fitsEasily(state, addedBytes)) return STATUS.OK;
+  return exceedsQuota(state, draft) ? STATUS.QUOTA_EXCEEDED : judgeDraft(state, draft);
 }
 
 /**

@@ -16,12 +16,12 @@ import { ALL_DATABASES, CONDITION, isWriting, TX, TX_FLAG, usesKey } from '../..
 import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { hasCapability } from '../databases.ts';
-import { noteRefusal } from '../quota/refusals.ts';
+import { noteRefused } from '../quota/refusals.ts';
 import type { StoreState } from '../state.ts';
 import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
 import { hasRevision, reportedRevision } from './absence.ts';
 import type { StoreCall } from './call.ts';
-import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
+import { commit, endDraft, judgeRoom, needsDiskSpace } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
 import { hasValue } from './draft-values.ts';
@@ -60,6 +60,7 @@ export function runTransaction(
   }
   command.begin(bytes, valueAt, end);
   draft.begin(state);
+  state.pages.requestPages = 0;
   context.hasDatabases = hasCapability(state, SINCE.databases);
   context.isLogged = operation === OPERATION.TRANSACTION;
   context.call.targetDatabase = draft.database;
@@ -131,12 +132,14 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   else if (run === RUN.COUNTED) lane.push(STATUS.LIBRARY_STATE_CHANGED, 0, NONE, 0, 0);
   else if (progress.mustNotGrow && needsDiskSpace(draft))
     lane.push(progress.isForMemory ? STATUS.MEMORY_FULL : STATUS.DISK_FULL, 0, NONE, 0, 0);
-  else if (exceedsQuota(state, draft)) {
-    noteRefusal(state, state.quotaRefusals.keys, draft.addedBytes);
-    lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
-  } else if (draft.mayBeOversized && hasOversizedRecord(draft))
-    lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
-  else progress.phase = PHASE.COMMIT;
+  else {
+    const status = judgeRoom(state, state.scratch.transaction);
+    if (status !== STATUS.OK)
+      lane.push(noteRefused(state, status, draft.addedBytes), 0, NONE, 0, 0);
+    else if (draft.mayBeOversized && hasOversizedRecord(draft))
+      lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+    else progress.phase = PHASE.COMMIT;
+  }
   return progress.phase === PHASE.COMMIT;
 }
 

@@ -92,6 +92,7 @@ export function beginWords(
   const { list, call, progress } = context;
   const isRead = operation === OPERATION.READ_COMMANDS;
   context.draft.begin(state);
+  state.pages.requestPages = 0;
   context.hasDatabases = true;
   if (isRead) call.begin(++call.reads, 0);
   else {

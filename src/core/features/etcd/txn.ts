@@ -5,9 +5,11 @@
  *
  * A range in a Txn sees the writes before it.
  */
+
 import { compareBytes } from '../../../base/bytes.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import { judgeGrowth } from '../../engine/quota/ceilings.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import {
   COMPARE_RESULT,
@@ -19,6 +21,7 @@ import {
   type Put,
   type Txn,
 } from '../../etcd/requests.ts';
+import { STATUS } from '../../types.ts';
 import { deleteKey, putKey, storedBytesOf } from './changes.ts';
 import { makeRoom } from './compaction.ts';
 import { LIST } from './names.ts';
@@ -50,6 +53,10 @@ export function* runOperation(run: Run, operation: Operation): Job<EtcdError | n
     return ETCD_ERROR.WRITE_REPLY_TOO_LARGE;
   }
   const growth = error === null ? growthOf(run.space, plan.chosen) : 0;
+  // These values never leave memory.
+  const isBounded = growth > 0 && run.space.state.ceilings.current !== null;
+  if (isBounded && judgeGrowth(run.space.state, { logical: 0, pinned: growth }) !== STATUS.OK)
+    return ETCD_ERROR.NO_SPACE;
   if (growth > 0 && growth > run.space.roomBytes) {
     // Making room may compact a revision that a range names.
     error = (yield* makeRoom(run.space, growth)) ? errorIn(run, plan.chosen) : ETCD_ERROR.NO_SPACE;

@@ -1,0 +1,253 @@
+/**
+ * Decides whether a group has room for more data, in its members' memory and on their disks (ADR 0130).
+ * `roomOf` is the only place that does. Apply goes on judging the quota.
+ *
+ * 1. Every member applies every entry, so the member with the least memory decides. Of the disks, the
+ *    leader's and those of a quorum do. A member whose disk is full falls behind instead (memory-room.ts).
+ * 2. Once a limit is reached, the leader refuses growth before it proposes. That keeps such writes out of the log.
+ * 3. The leader cannot know what a COPY or a script adds. So from feature level 9 on, each entry carries the sizes
+ *    that the room allows, and apply refuses what would exceed them (core/ceilings.ts). That also counts
+ *    the entries in flight, and gives the same results when a start replays them.
+ * 4. Above the ceilings lies the reserve of a queue's workers. A store that is already beyond a limit, such as one
+ *    that was lowered, has its reserve from where it stands, so that its queues can drain.
+ * 5. The groups of a node may grow at the same time, under different leaders. So each gets only a part of the room in memory.
+ * 6. A home group may hold all of `maxmemory`, so the leaders also bound the sum of the groups.
+ */
+
+import type { ErrorCode } from '../../base/errors.ts';
+import type { LogIndex } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
+import { type Ceiling, type Ceilings, encodeCeilings } from '../../core/ceilings.ts';
+import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
+import { isClosed } from '../../core/engine/fence.ts';
+import { MARGIN_BYTES_MAX, marginOf } from '../../core/engine/quota/margin-size.ts';
+import { logicalBytes, pinnedBytes } from '../../core/engine/totals.ts';
+import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import { hasSearchWork } from '../../core/features/search/index/background.ts';
+import { sameMember } from '../../core/members.ts';
+import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
+import { hasQuorum } from '../../core/raft/quorum.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import type { RoomReport } from '../../core/repair/room-report.ts';
+import { CATALOG_GROUP, isRead, type Member, OPERATION, STATUS } from '../../core/types.ts';
+import { findGroup, hasSeveralGroups } from '../common.ts';
+import { type Group, isLeading } from '../group.ts';
+import {
+  exceedsQuotaMax,
+  FREEING,
+  isRefusedForSpace,
+  lacksDiskSpace,
+  spareDiskBytes,
+} from './disk-space.ts';
+import { lacksMemory, MEMORY, mayEvict, memoryLevelOf, spareMemoryBytes } from './memory-room.ts';
+import { ownRoom, reportRoom, reportsOf } from './room-reports.ts';
+import type { LogSpaceView, StorageView } from './view.ts';
+
+/** With several groups, the others use up a group's room, so it is valid only for this long. */
+const SHARED_VALID_MS = 10;
+/** Writes may take this share of a disk's reserve. So the disk becomes short, and its leader hands over, before they are refused. */
+const DISK_SLACK_SHARE = 1 / 4;
+const DISK_MARGIN_SHARE = 1 / 8;
+/** The entries in flight of other groups count against `maxmemory` beyond this share of it. Many of them only overwrite. */
+export const MAXMEMORY_SLACK_SHARE = 1 / 20;
+/** With less than this share of a limit left, nodes begin to recognise the writes of workers. */
+const SHORT_SHARE = 1 / 4;
+
+export interface Room {
+  /** Why the leader refuses the writes that may add data, and why it refuses all others too (rule 2). */
+  readonly growthRefusal: ErrorCode | null;
+  readonly writeRefusal: ErrorCode | null;
+  /** The bytes that cannot leave memory may grow by this much. It is negative beyond the limit, as the next two are. */
+  readonly memoryBytes: number;
+  /** The logical bytes may grow by this much, for all that the disks hold, and that rule 6 allows. */
+  readonly diskBytes: number;
+  readonly maxmemoryBytes: number;
+  /** What the next entry carries, and its encoding. Both are null below feature level 9. */
+  readonly ceilings: Ceilings | null;
+  readonly encoded: Uint8Array | null;
+  /** The answer holds while `space.roomEpoch` has this value, and until this time. */
+  readonly epoch: number;
+  readonly until: number;
+}
+
+/** The room of a group that this node leads. A follower's answer leaves out the figures of other members. */
+export function roomOf(node: LogSpaceView, group: Group): Room {
+  const { known } = group.room;
+  const isCurrent =
+    known !== null && known.epoch === node.space.roomEpoch && node.now < known.until;
+  if (isCurrent) return known;
+  group.room.known = measureRoom(node, group);
+  return group.room.known;
+}
+
+/** Call it whenever a limit, a report or the members may have changed. */
+export function forgetRooms({ space }: LogSpaceView): void {
+  space.roomEpoch = (space.roomEpoch + 1) & 0x3fff_ffff;
+}
+
+/** Why the leader must refuse this operation before it proposes it, or null. */
+export function refusalIn(
+  { growthRefusal, writeRefusal }: Room,
+  operation: number,
+): ErrorCode | null {
+  if (growthRefusal === null || isRead(operation)) return null;
+  if (FREEING.has(operation)) return writeRefusal;
+  // A library needs a session for its deletes, and the number of sessions has a bound.
+  return operation === OPERATION.OPEN_SESSION && growthRefusal === 'MEMORY_FULL'
+    ? null
+    : growthRefusal;
+}
+
+function measureRoom(node: LogSpaceView, group: Group): Room {
+  const { store } = group;
+  const heard = reportsOf(node, group);
+  const members = [ownRoom(node, group), ...heard];
+  const growthRefusal = growthRefusalOf(node, group);
+  const pinned = pinnedBytes(store);
+  const memoryMarginBytes = Math.min(...members.map(({ marginBytes }) => marginBytes));
+  // A cache may be full for a moment, until its leader has evicted.
+  const evictedBytes = mayEvict(group) ? 2 * memoryMarginBytes : 0;
+  const memoryBytes = Math.min(...members.map((it) => shareOfMemory(it, pinned))) + evictedBytes;
+  const diskBytes =
+    growthRefusal === 'DISK_FULL' ? Number.NEGATIVE_INFINITY : diskRoom(node, group, heard);
+  const maxmemoryBytes = maxmemoryRoom(node, group);
+  const { bases } = store.ceilings;
+  const dataMarginBytes = Math.min(
+    node.config.diskReserveBytes * DISK_MARGIN_SHARE,
+    maxmemoryBytes < diskBytes ? marginOf(store.settings!.named.maxmemory) : MARGIN_BYTES_MAX,
+  );
+  const ceilings: Ceilings | null =
+    store.settings === null || !hasCapability(store, SINCE.ceilings)
+      ? null
+      : {
+          pinned: {
+            bytes: ceilingOf(pinned, memoryBytes, bases?.pinnedBytes),
+            marginBytes: Math.floor(Math.min(memoryMarginBytes / 2, MARGIN_BYTES_MAX)),
+          },
+          logical: {
+            bytes: ceilingOf(
+              logicalBytes(store),
+              Math.min(diskBytes, maxmemoryBytes),
+              bases?.logicalBytes,
+            ),
+            marginBytes: Math.floor(dataMarginBytes),
+          },
+          status: maxmemoryBytes < diskBytes ? STATUS.QUOTA_EXCEEDED : STATUS.DISK_FULL,
+          isMemoryShort: memoryLevelOf(node, group) >= MEMORY.SHORT,
+        };
+  const validMs = maxmemoryBytes < Number.POSITIVE_INFINITY ? 0 : SHARED_VALID_MS;
+  return {
+    growthRefusal,
+    writeRefusal: isRefusedForSpace(node, group, OPERATION.DELETE) ? 'DISK_FULL' : null,
+    memoryBytes,
+    diskBytes,
+    maxmemoryBytes,
+    ceilings,
+    encoded: ceilings === null ? null : encodeCeilings(ceilings),
+    epoch: node.space.roomEpoch,
+    until: hasSeveralGroups(node) ? node.now + 1 + validMs : Number.POSITIVE_INFINITY,
+  };
+}
+
+function growthRefusalOf(node: LogSpaceView, group: Group): ErrorCode | null {
+  if (exceedsQuotaMax(group, OPERATION.PUT)) return 'QUOTA_EXCEEDED';
+  if (isRefusedForSpace(node, group, OPERATION.PUT)) return 'DISK_FULL';
+  return lacksMemory(node, group) ? 'MEMORY_FULL' : null;
+}
+
+/** Rule 4. `baseBytes` is the size above which the store's data is a use of the reserve. */
+const ceilingOf = (bytes: number, spareBytes: number, baseBytes = bytes): number =>
+  Math.floor(
+    Math.min(Math.max(bytes + spareBytes, Math.min(bytes, baseBytes)), Number.MAX_SAFE_INTEGER),
+  );
+
+/** Rule 5, for a group that pins so many bytes at its leader. A member that lags has yet to store some of them. */
+function shareOfMemory({ capacityBytes, lentBytes, replicas }: RoomReport, pinned: number): number {
+  const spareBytes = capacityBytes - pinned;
+  return spareBytes <= 0 ? spareBytes : Math.min(spareBytes, (spareBytes + lentBytes) / replicas);
+}
+
+/** What the leader's disk and those of a quorum hold. A member that has not reported counts as having room. */
+function diskRoom(
+  node: LogSpaceView,
+  { raft }: Group,
+  heard: readonly (RoomReport & { readonly member: Member })[],
+): number {
+  const ownBytes = spareDiskBytes(node);
+  const configuration = currentConfiguration(raft);
+  const quorumHolds = (bytes: number): boolean =>
+    hasQuorum(configuration, (voter) =>
+      heard.every(({ member, diskBytes }) => diskBytes >= bytes || !sameMember(member, voter)),
+    );
+  const sizes = [ownBytes, ...heard.map(({ diskBytes }) => Math.min(ownBytes, diskBytes))];
+  const slackBytes = node.config.diskReserveBytes * DISK_SLACK_SHARE;
+  return Math.max(0, ...sizes.filter(quorumHolds)) + slackBytes;
+}
+
+/** The `maxmemory` that bounds the sum of the groups, or 0 (rule 6). Caches evict down to their shares instead. */
+export function summedMaxmemory(node: LogSpaceView): number {
+  const settings =
+    node.ring?.homeGroup == null ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
+  if (!settings || settings.featureLevel < SINCE.ceilings) return 0;
+  return settings.named.maxmemoryPolicy === 'noeviction' ? settings.named.maxmemory : 0;
+}
+
+/** What `maxmemory` leaves for the group, or without one for any. It never limits etcd's keys, a restore or an importer. */
+export function maxmemoryRoom(node: LogSpaceView, group: Group | null): number {
+  const limitBytes = summedMaxmemory(node);
+  if (limitBytes === 0) return Number.POSITIVE_INFINITY;
+  if (group !== null && (group.id === CATALOG_GROUP || isClosed(group.store)))
+    return Number.POSITIVE_INFINITY;
+  let [usedBytes, comingBytes] = [0, 0];
+  for (const route of node.routes.slice(CATALOG_GROUP + 1)) {
+    const { replica, heard } = route;
+    // A follower's replica may lag far behind what its leader has announced.
+    const isOwn = replica !== null && (heard === null || isLeading(replica));
+    usedBytes += isOwn ? logicalBytes(replica.store) : (heard?.bytes ?? 0);
+    if (replica === null || replica === group || replica.rebuild !== null) continue;
+    const { log } = replica.raft;
+    const countedIndex = Math.max(replica.store.appliedIndex, isOwn ? 0 : heard!.commitIndex);
+    if (countedIndex < lastIndex(log))
+      comingBytes += bytesBetween(log, countedIndex as LogIndex, lastIndex(log));
+  }
+  return limitBytes - usedBytes - Math.max(0, comingBytes - limitBytes * MAXMEMORY_SLACK_SHARE);
+}
+
+/** How many margins of the reserve the workers have used, at the ceiling that they have exceeded most. */
+export function usedMargins(node: LogSpaceView, group: Group): number {
+  const { ceilings } = roomOf(node, group);
+  if (ceilings === null) return 0;
+  const above = (bytes: number, ceiling: Ceiling): number =>
+    (bytes - ceiling.bytes) / Math.max(1, ceiling.marginBytes);
+  const { store } = group;
+  return Math.max(
+    0,
+    above(pinnedBytes(store), ceilings.pinned),
+    above(logicalBytes(store), ceilings.logical),
+  );
+}
+
+/** Call it after each poll of the memory and the disk. */
+export function watchRoom(node: StorageView): void {
+  if (node.phase !== 'serving') return;
+  node.connections.workers.isRoomShort = isRoomShort(node);
+  reportRoom(node);
+}
+
+/** Whether workers may soon need their reserve, however far the quota is. */
+function isRoomShort(node: LogSpaceView): boolean {
+  const { space, config } = node;
+  if (space.memory.worstLevel >= MEMORY.SHORT || lacksDiskSpace(node)) return true;
+  if (spareMemoryBytes(node) < space.memory.fullBytes * SHORT_SHARE) return true;
+  if (spareDiskBytes(node) < config.diskReserveBytes) return true;
+  return maxmemoryRoom(node, null) < summedMaxmemory(node) * SHORT_SHARE;
+}
+
+/** Every entry builds a part of a new search index, which may need more memory than a member has. This one has commands. */
+export function pauseBuilds(node: LogSpaceView, group: Group, entry: Uint8Array): void {
+  const { store } = group;
+  if (memoryLevelOf(node, group) < MEMORY.SHORT || !hasSearchWork(store)) return;
+  if (hasCapability(store, SINCE.memoryLimits))
+    entry[ENTRY_HEADER_BYTES + FLAGS_AT]! |= COMMAND_FLAG.FOR_MEMORY;
+}

@@ -11,14 +11,15 @@ import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
 import { violate } from './online/violate.ts';
 import { Draft } from './reference/draft.ts';
-import { showText, showWords } from './reference/show.ts';
+import { showBoth, showText, showWords } from './reference/show.ts';
 import { ReferenceStore } from './reference/store.ts';
 import { replyTo } from './reference/words/table.ts';
 
 type Words = readonly string[];
 
 const OK = '+OK\r\n';
-const SHOWN_REQUESTS = 12;
+const SHOWN_REQUESTS = 8;
+const SHOWN_REPLY_MAX = 80;
 
 /** The keys that the connections of one pair share. */
 export class ModelKeys {
@@ -87,9 +88,10 @@ export class ConnectionModel {
   answered(words: Words, reply: string): void {
     const { recent } = this.#keys;
     const request = `${this.#name}, database ${this.database}, RESP${this.protocol}: ${showWords(words)}`;
-    if (recent.push(`${request} → ${showText(reply)}`) > SHOWN_REQUESTS) recent.shift();
+    if (recent.push(`${request} → ${showText(reply, SHOWN_REPLY_MAX)}`) > SHOWN_REQUESTS)
+      recent.shift();
     const expected = this.#expected(words, reply);
-    if (reply !== expected) this.fail(`${words[0]} must reply ${showText(expected)}`);
+    if (reply !== expected) this.fail(`${words[0]} has the reply ${showBoth(reply, expected)}`);
   }
 
   fail(what: string): never {

@@ -13,7 +13,7 @@ import { showWords } from './reference/show.ts';
 
 interface Write {
   readonly database: number;
-  words: readonly string[];
+  readonly words: readonly string[];
   /** Null until it is in the log. */
   key: string | null;
 }

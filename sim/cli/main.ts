@@ -6,7 +6,10 @@
  * It enables the compile cache before it imports the rest, so unchanged sources load faster.
  */
 import { enableCompileCache } from 'node:module';
+import { setFlagsFromString } from 'node:v8';
 
+// A run's time is spread over thousands of functions, so V8's best compiler costs more than it saves.
+setFlagsFromString('--no-turbofan');
 enableCompileCache();
 const { runCli } = await import('./run-cli.ts');
 

@@ -24,12 +24,13 @@ export function worldOf(seed: string, { world, nodes, groups, faults }: RunSpec)
   return isDenseSeed(seed) && (nodes ?? groups ?? faults) === null ? 'dense' : 'cluster';
 }
 
-/** A wide seed also runs in two other worlds, unless a flag or a schedule narrows it. */
+/** A seed also runs in the world of moves, and a wide one in that of reads, unless a flag or a schedule narrows it. */
 export function worldsOf(seed: string, spec: RunSpec): WorldName[] {
   const { nodes, groups, faults, schedule } = spec;
   const world = worldOf(seed, spec);
   const isWhole = (nodes ?? groups ?? faults) === null && isWholeSchedule(schedule);
-  return world === 'cluster' && isWhole ? [world, 'moves', 'reads'] : [world];
+  if (!isWhole || (world !== 'cluster' && spec.world !== 'any')) return [world];
+  return world === 'dense' ? [world, 'moves'] : [world, 'moves', 'reads'];
 }
 
 /** The spec that repeats only the world which the report is about. */

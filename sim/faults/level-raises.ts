@@ -10,13 +10,15 @@ import { eventKind } from '../world/trace.ts';
 const RAISE_EVENT = eventKind('raise');
 /** Mean intervals. 0: the run stays at its level. */
 const INTERVALS_MS = [0, 2_000, 8_000];
+const DENSE_INTERVALS_MS = [0, 300, 600];
 
 export function startLevelRaises(cluster: Cluster, isOver: () => boolean): void {
   const { scheduler, streams } = cluster.world;
   const { featureLevel } = cluster.config.node.settings;
   if (featureLevel === FEATURE_LEVEL_MAX) return;
   const stream = streams.stream('raise');
-  recur({ scheduler, kind: RAISE_EVENT, stream, meanMs: stream.pick(INTERVALS_MS) }, () => {
+  const meanMs = stream.pick(cluster.config.dense === null ? INTERVALS_MS : DENSE_INTERVALS_MS);
+  recur({ scheduler, kind: RAISE_EVENT, stream, meanMs }, () => {
     if (isOver()) return 'over';
     const group = 0 as GroupId;
     const leader = newestLeader(cluster, group)?.config.self.id;

@@ -77,6 +77,8 @@ const LOG_PREFIX = 'wal-';
 const CHECKED_SEGMENT_BYTES_MAX = 1024 * 1024;
 /** A store takes 64 KiB for each size of record that it has. */
 const MEMORY_BUDGETS = [1, 1, 500_000, 1_000_000, 2_000_000, Number.MAX_SAFE_INTEGER];
+/** A dense seed is too short to fill the larger ones. */
+const DENSE_MEMORY_BUDGETS = [1, 1, 1, 1, 500_000];
 const RESTART_EVENT = eventKind('restart');
 
 export class Cluster {
@@ -199,7 +201,8 @@ export class Cluster {
   #drawBudget(): Partial<NodeKnobs> {
     if (this.config.node.storeMemoryBytesMax !== 0) return {};
     this.#budgets ??= this.world.streams.stream('memory-budgets');
-    return { storeMemoryBytesMax: this.#budgets.pick(MEMORY_BUDGETS) };
+    const budgets = this.config.dense === null ? MEMORY_BUDGETS : DENSE_MEMORY_BUDGETS;
+    return { storeMemoryBytesMax: this.#budgets.pick(budgets) };
   }
 
   /** The running node, or null while its process is down. */

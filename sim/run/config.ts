@@ -87,9 +87,17 @@ export interface NemesisConfig {
   readonly birthCrashes: number;
 }
 
+export interface DenseConfig {
+  /** After this many events, only the workload `registers` goes on. */
+  readonly busyEvents: number;
+  /** Whether nothing is meant to disturb the cluster: no fault, no operator and no flood of clients. */
+  readonly isCalm: boolean;
+  readonly hasFinalScenarios: boolean;
+}
+
 export interface RunConfig {
-  /** Whether it is the run of a dense seed (dense.ts). */
-  readonly isDense: boolean;
+  /** Null: it is no dense seed's run (dense.ts). */
+  readonly dense: DenseConfig | null;
   readonly workloads: readonly WorkloadName[];
   readonly nodes: number;
   /** So many nodes form the cluster, and an operator changes the members. Null: all, for good. */
@@ -153,7 +161,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const drawnWorld = isUniform ? uniformWorld() : world;
   const keepsTrail = streams.stream('trail').permille(TRAIL_PERMILLE);
   const config: RunConfig = {
-    isDense: false,
+    dense: null,
     workloads: WORKLOADS.filter((name) => name !== 'connections'),
     nodes: size,
     founders: null,

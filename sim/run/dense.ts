@@ -1,5 +1,5 @@
 /**
- * The configuration of a dense seed (sorts.ts): one node or three, a quick world, and two or three workloads.
+ * The configuration of a dense seed (sorts.ts): mostly one node or three, a quick world, and two or three workloads.
  *
  * 1. The seed's number chooses its main workload and its trouble. The lengths of the two tables have no
  *    common factor, so every workload meets every trouble.
@@ -7,6 +7,7 @@
  * 3. The limits of replication and of connections are those of production, so that they do not slow the
  *    clients. Those of data are small: the budget of a turn, memory, value files and snapshots.
  */
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import { SCRIPT_BUDGETS } from '../workloads/draws/random-scripts.ts';
 import { FAULT_CLASSES } from '../world/config.ts';
@@ -34,9 +35,11 @@ const OTHER_WORKLOADS: readonly WorkloadName[] = [
   'locks', 'registers', 'transactions', 'edge-cases', 'pubsub', 'etcd', 'spanning', 'users', 'settings', 'floods',
 ];
 
-const SAFETY_MS = 4_000;
-/** Most events of three nodes are cheap messages. */
-const SAFETY_EVENTS = { one: 5_000, three: 9_000 };
+const BUSY_MS = 4_000;
+const AFTERMATH_MS = 30_000;
+const LIVENESS_MS_MAX = 240_000;
+/** Three nodes get the long phase, because most of their events are cheap messages, unless more follows it. */
+const BUSY_EVENTS = { short: 5_000, long: 9_000 };
 const FRAGMENT_PERMILLE = 250;
 const COLD_PERMILLE = 700;
 const NO_REDELIVERY_PERMILLE = 250;
@@ -57,40 +60,70 @@ export function drawDenseConfig(seed: string, streams: Streams, given: RunOverri
     nodes: given.nodes ?? nodes,
     groups: given.groups ?? groups,
     faults: null,
-    schedule: { ...WHOLE_SCHEDULE, off: [...calm, ...schedule.off], keys: schedule.keys },
+    schedule: { ...WHOLE_SCHEDULE, off: [...calm, ...schedule.off] },
   });
-  const workloads = drawWorkloads(stream, [rowFor(seed, MAIN_WORKLOADS), ...(trouble.needs ?? [])]);
+  const workloads = drawWorkloads(stream, rowFor(seed, MAIN_WORKLOADS), trouble);
   const calmNemesis = withoutKinds({ ...wide.nemesis, ...QUICK_FAULTS }, NEMESIS_FAULT_KINDS);
   const { process, disk, net } = wide.world;
   const gather = { min: 0, spread: stream.pick([1, 200, 1_000]), max: 2_000 };
   const syncLatency = { min: 50, spread: stream.pick([100, 1_000]), max: 5_000 };
   const clients = { ...net.clients, fragmentBytesMax: 600, segmentBytesMax: 65_536 };
-  const events = wide.nodes === 1 ? SAFETY_EVENTS.one : SAFETY_EVENTS.three;
+  const { aftermath = 0, hasFinalScenarios = false } = trouble;
+  const isShort = wide.nodes === 1 || aftermath > 0 || hasFinalScenarios;
+  const busyEvents = isShort ? BUSY_EVENTS.short : BUSY_EVENTS.long;
   const isTroubled = !schedule.off.includes('disk-trouble');
   return {
     ...wide,
-    isDense: true,
-    founders: null,
+    dense: {
+      busyEvents,
+      isCalm:
+        (trouble.faults ?? trouble.disk ?? trouble.workloads) === undefined &&
+        !workloads.includes('floods'),
+      hasFinalScenarios,
+    },
+    founders: trouble.founders ?? null,
     zones: 0,
-    safetyMs: schedule.safetyMs ?? SAFETY_MS,
-    safetyEventsMax: schedule.safetyMs === null ? events * (trouble.length ?? 1) : null,
+    safetyMs: schedule.safetyMs ?? (aftermath > 0 ? AFTERMATH_MS : BUSY_MS),
+    safetyEventsMax: schedule.safetyMs === null ? busyEvents + aftermath : null,
+    livenessMsMax: LIVENESS_MS_MAX,
     workloads,
     world: {
       ...wide.world,
-      net: { ...net, clients: { ...clients, windowBytes: [65_536] } },
+      net: {
+        ...net,
+        clients: { ...clients, windowBytes: [trouble.clients === undefined ? 65_536 : 4_096] },
+      },
       disk: { ...disk, syncLatency, ...(isTroubled ? trouble.disk : {}) },
       process: { ...process, gather, processCrashPermille: 300 },
     },
-    node: drawNode(stream, wide.node, { workloads, trouble }),
-    workload: { ...wide.workload, clients: schedule.clients ?? 3, thinkMs: 10, patienceMs: 1_000 },
+    node: hasFinalScenarios ? wide.node : drawNode(stream, wide.node, { workloads, trouble }),
+    workload: {
+      ...wide.workload,
+      ...SLOW_CLIENTS,
+      ...trouble.clients,
+      clients: schedule.clients ?? 3,
+      ...(schedule.keys === null ? {} : { keys: schedule.keys }),
+    },
     nemesis: withoutKinds({ ...calmNemesis, ...trouble.faults }, schedule.off),
   };
 }
 
 const QUICK_FAULTS = { graceMs: 300, downMsMax: 100, healMs: 300 };
 
-function drawWorkloads(stream: Stream, given: readonly WorkloadName[]): WorkloadName[] {
-  const names = new Set(given);
+const SLOW_CLIENTS = {
+  thinkMs: 50,
+  pipeline: 3,
+  keys: 10,
+  patienceMs: 1_000,
+  sessionPermille: 700,
+  valueBytesMax: 1_000,
+};
+
+function drawWorkloads(stream: Stream, main: WorkloadName, trouble: Trouble): WorkloadName[] {
+  if (trouble.workloads !== undefined) return [...trouble.workloads];
+  const names = new Set<WorkloadName>(
+    trouble.aftermath === undefined ? [main] : [main, 'registers'],
+  );
   for (const count = stream.pick([2, 3]); names.size < count;)
     names.add(stream.pick(OTHER_WORKLOADS));
   return names.has('cache') || names.has('mixed') ? [...names, 'closing'] : [...names];
@@ -108,7 +141,11 @@ function drawNode(stream: Stream, wide: NodeKnobs, { workloads, trouble }: Plan)
   return {
     ...NODE_DEFAULTS,
     ...(isCold ? { ...cold, valueSettleMs: 100 } : {}),
-    settings: drawSettings(stream, wide.settings, workloads),
+    settings: {
+      ...drawSettings(stream, wide.settings, workloads),
+      ...(trouble.isCold && { featureLevel: FEATURE_LEVEL_MAX }),
+      ...trouble.settings,
+    },
     saysLoadingAtStart: wide.saysLoadingAtStart,
     electionTimeoutMs: 200,
     heartbeatMs: 40,

@@ -5,7 +5,7 @@
  *    budget of time and of events, so that all seeds cost about the same.
  * 2. Liveness: faults end for all nodes, or for a core of them (core.ts). They must converge and
  *    serve a read of every key and some writes in time, unless stall.ts proves that they cannot.
- * 3. In some wide seeds, the final scenarios (sim/scenarios/final/all.ts) inject one fault at a time.
+ * 3. In some runs, the final scenarios (sim/scenarios/final/all.ts) inject one fault at a time.
  * 4. The cluster evicts without a scope, and may flush all keys (closing.ts).
  * 5. The history must be linearizable.
  */
@@ -233,7 +233,9 @@ class Run {
     if (this.#stall === null) this.#scenario.checkTransactions();
     // They need every node to hold every key.
     const isWhole = this.#cluster.lost.size === 0 && !isRing(this.#cluster);
-    if (isWhole && !this.#config.isDense) runFinalScenarios(this.#scenario);
+    const { dense } = this.#config;
+    if (isWhole && dense?.hasFinalScenarios !== false)
+      runFinalScenarios(this.#scenario, dense !== null);
     this.#cluster.checkFullStates();
     if (this.#stall === null && this.#workloads.close()) this.#cluster.checkFullStates();
     this.#checkHistory();
@@ -241,10 +243,11 @@ class Run {
 
   #runSafety(): void {
     const { scheduler } = this.#cluster.world;
-    const { safetyEventsMax } = this.#config;
+    const { safetyEventsMax, dense } = this.#config;
     const endUs = this.#config.safetyMs * 1_000;
     while (scheduler.nowUs() < endUs) {
       if (safetyEventsMax !== null && scheduler.events() >= safetyEventsMax) return;
+      if (dense !== null && scheduler.events() >= dense.busyEvents) this.#workloads.quieten();
       this.#scenario.pass(Math.min(endUs - scheduler.nowUs(), SLICE_US) / 1_000);
     }
   }
@@ -345,7 +348,7 @@ class Run {
     const faults = Object.keys(this.#cluster.world.faults.summary());
     return (
       this.#scenario.history.completed >= COMPLETED_MIN &&
-      (this.#isChosen || this.#config.isDense || faults.length > 0)
+      (this.#isChosen || this.#config.dense !== null || faults.length > 0)
     );
   }
 

@@ -1,9 +1,12 @@
 /**
- * What goes wrong in a dense seed. Each row brings about one situation that random faults seldom reach,
- * and its comment names it. Add a row when `--seeds` lists a probe that 100 seeds have missed.
+ * What goes wrong in a dense seed. Half of the rows have little or no trouble. Each of the others brings
+ * about situations that random faults seldom reach, and its comment names them.
+ *
+ * Add a row when `--seeds` lists a probe that 100 seeds have missed.
  */
+import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { DiskKnobs } from '../world/config.ts';
-import type { NemesisConfig, NodeKnobs } from './config.ts';
+import type { NemesisConfig, NodeKnobs, WorkloadConfig } from './config.ts';
 import type { WorkloadName } from './schedule.ts';
 
 export interface Trouble {
@@ -11,30 +14,159 @@ export interface Trouble {
   readonly nodes: readonly number[];
   /** The same for the number of its groups with keys. */
   readonly groups?: readonly number[];
+  /** So many nodes form the cluster, and an operator changes the members. */
+  readonly founders?: number;
   readonly faults?: Partial<NemesisConfig>;
   readonly disk?: Partial<DiskKnobs>;
-  readonly knobs?: Partial<NodeKnobs>;
-  /** The seed has these workloads beside its main one. */
-  readonly needs?: readonly WorkloadName[];
-  /** Values leave memory in every such seed. */
+  readonly knobs?: Partial<Omit<NodeKnobs, 'settings'>>;
+  readonly settings?: Partial<NodeKnobs['settings']>;
+  /** Values leave memory in every such seed, which therefore has the newest feature level. */
   readonly isCold?: true;
-  /** The seed has this many times the usual number of events. */
-  readonly length?: number;
+  /** After the dense workloads, the faults go on for this many events beside a few slow clients. */
+  readonly aftermath?: number;
+  /** These replace the drawn workloads, and the pace of the slow clients. */
+  readonly workloads?: readonly WorkloadName[];
+  readonly clients?: Partial<WorkloadConfig>;
+  /** The seed has the limits of a wide seed, and ends with the final scenarios. */
+  readonly hasFinalScenarios?: true;
 }
 
-const ONE = [1];
-const THREE = [3];
-const ANY = [1, 1, 3];
+const [ONE, THREE, FIVE] = [[1], [3], [5]];
+const SLOW_SYNCS = { min: 5_000, spread: 10_000, max: 40_000 };
+/** A node is often away for longer than an election takes. */
+const LONG_OUTAGES = { healMs: 700, downMsMax: 500 };
+/** A member that lags gets a snapshot, in many small pieces. */
+const SLOW_INSTALLS = {
+  trailingEntries: 0,
+  trailingBytesMax: 0,
+  snapshotLogBytes: 20_000,
+  oldStateBytesMax: 0,
+  snapshotSizes: { ...NODE_DEFAULTS.snapshotSizes, chunkBytesMax: 2_000, windowBytesMax: 2_000 },
+};
+/** The log is long, and its entries are read from the disk. */
+const LOG_ON_DISK = { entryMemoryBytes: 300, snapshotLogBytes: NODE_DEFAULTS.snapshotLogBytes };
 
 export const TROUBLES: readonly Trouble[] = [
   { nodes: ONE },
-  // A node starts from its snapshot and its log.
-  { nodes: ONE, faults: { crashMs: 500, snapshotMs: 200 } },
+  // A running or a starting node meets damage in its log, and repairs it or gives up its store.
+  { nodes: THREE, groups: ONE, faults: { decayMs: 100 }, knobs: LOG_ON_DISK, aftermath: 14_000 },
+  // A node crashes in the middle of a turn.
+  {
+    nodes: ONE,
+    faults: { crashMs: 250 },
+    knobs: { calmFlushesMin: 1, quickSyncMicros: 1_000_000 },
+  },
+  // Elections fail, votes and entries are lost before their sync, and sessions outlive their leaders.
+  {
+    nodes: THREE,
+    groups: ONE,
+    faults: {
+      huntMs: 500,
+      partitionMs: 250,
+      crashMs: 400,
+      promisesPerCrash: 60,
+      slowDiskMs: 700,
+      snapshotMs: 300,
+      ...LONG_OUTAGES,
+    },
+    disk: { syncLatency: SLOW_SYNCS },
+    knobs: SLOW_INSTALLS,
+    aftermath: 14_000,
+  },
   { nodes: THREE },
+  // Snapshots and value files are damaged, and a request or the scrub finds that.
+  {
+    nodes: THREE,
+    groups: ONE,
+    isCold: true,
+    faults: { decayMs: 150, snapshotMs: 150 },
+    aftermath: 14_000,
+  },
   { nodes: ONE, isCold: true },
-  // The leader changes.
+  // Disks are full, or fail to read and to write.
+  {
+    nodes: THREE,
+    groups: ONE,
+    faults: { fullDiskMs: 300, snapshotMs: 100 },
+    disk: { noSpacePpm: 3_000, readErrorPpm: 20_000 },
+    knobs: LOG_ON_DISK,
+    aftermath: 6_000,
+  },
+  // The leader changes while the clients are busy.
   { nodes: THREE, faults: { transferMs: 300, crashMs: 700 } },
+  // The voters change while leaders crash and are cut off, and stores are replaced.
+  {
+    nodes: THREE,
+    groups: ONE,
+    faults: { reconfigureMs: 100, crashMs: 400, wipeMs: 3_000, ...LONG_OUTAGES },
+    disk: { syncLatency: SLOW_SYNCS },
+    settings: { sessionsMax: 2 },
+    aftermath: 10_000,
+  },
   // Clients lose their connections.
-  { nodes: ANY, faults: { connectionResetMs: 60 } },
+  { nodes: [1, 1, 3], faults: { connectionResetMs: 60 } },
+  // An operator adds, moves and removes members.
+  {
+    nodes: FIVE,
+    groups: ONE,
+    founders: 3,
+    faults: { memberMs: 100, crashMs: 1_500 },
+    aftermath: 14_000,
+  },
   { nodes: ONE, groups: [2, 3] },
+  // Groups leave nodes, return to them, and are healed.
+  {
+    nodes: [4],
+    groups: [2],
+    faults: { reconfigureMs: 700, crashMs: 1_000 },
+    knobs: { healAfterMs: 1_000, probePeriodMs: 200 },
+    aftermath: 16_000,
+  },
+  { nodes: THREE, isCold: true },
+  // A disk is put back to an earlier copy.
+  {
+    nodes: THREE,
+    groups: ONE,
+    faults: { setBackMs: 150 },
+    knobs: { positionsMs: 50 },
+    aftermath: 6_000,
+  },
+  { nodes: ONE, isCold: true, faults: { clockStepMs: 500 } },
+  { nodes: THREE, groups: ONE, workloads: ['registers'], hasFinalScenarios: true },
+  { nodes: ONE },
+  // Clients stop reading, and their replies exceed the limits of a turn, a connection and a node.
+  {
+    nodes: ONE,
+    groups: ONE,
+    workloads: ['registers', 'floods'],
+    clients: {
+      dawdlePermille: 20,
+      keys: 3,
+      pipeline: 8,
+      valueBytesMax: 40_000,
+      patienceMs: 10_000,
+    },
+    knobs: {
+      turnValueBytesMax: 1_000,
+      limits: {
+        ...NODE_DEFAULTS.limits,
+        connectionsMax: 64,
+        unsentBytesMax: 2_000,
+        unsentTotalBytesMax: 100_000,
+        slowReaderMs: 200,
+      },
+    },
+  },
+  { nodes: ONE, groups: [2, 3], isCold: true },
+  { nodes: THREE, groups: [2, 3] },
+  // A node starts from a snapshot with stubs.
+  {
+    nodes: ONE,
+    groups: ONE,
+    isCold: true,
+    faults: { crashMs: 250, snapshotMs: 50 },
+    knobs: {
+      snapshotSizes: { ...NODE_DEFAULTS.snapshotSizes, bufferBytesMax: 1_000, readBytesMax: 1_000 },
+    },
+  },
 ];

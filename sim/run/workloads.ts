@@ -61,6 +61,7 @@ export class Workloads {
   readonly #mixed: MixedFeatures;
   readonly #cache: CacheClients;
   readonly #rows: readonly Row[];
+  readonly #calls: CallClient;
   #isOver = false;
 
   constructor(scenario: Scenario) {
@@ -68,6 +69,12 @@ export class Workloads {
     this.#scenario = scenario;
     this.#mixed = new MixedFeatures(scenario);
     this.#cache = new CacheClients(scenario);
+    this.#calls = new CallClient({
+      name: 'y0',
+      cluster,
+      nodes: scenario.reachable,
+      mayFlush: false,
+    });
     const rows = [...this.#entryRows(), ...this.#featureRows(), ...this.#registerRows()];
     this.#rows = rows.filter(([name]) => this.#has(name));
     if (!this.#has('registers')) return;
@@ -84,12 +91,20 @@ export class Workloads {
     const { cluster, workload } = this.#scenario;
     for (const client of workload) client.start();
     for (const [, clients, dense, wide] of this.#rows)
-      clients.start(cluster.config.isDense ? dense : wide);
+      clients.start(cluster.config.dense === null ? wide : dense);
+  }
+
+  /** Ends all workloads but `registers`. */
+  quieten(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    for (const [name, clients] of this.#rows) if (name !== 'registers') clients.end();
   }
 
   end(): void {
+    for (const [name, clients] of this.#rows)
+      if (name === 'registers' || !this.#isOver) clients.end();
     this.#isOver = true;
-    for (const [, clients] of this.#rows) clients.end();
   }
 
   finish(isLive: boolean): void {
@@ -117,16 +132,13 @@ export class Workloads {
     return this.#scenario.world.streams.stream(stream).pick(intervalsMs);
   }
 
-  readonly #mayOwnSession: ((session: number) => boolean)[] = [];
-
   /** Commands that are proposed at a leader, without a client. */
   #entryRows(): Row[] {
     const { cluster, history, workload } = this.#scenario;
     const { expiringMs, roughMs } = cluster.config.workload;
     const isOver = (): boolean => this.#isOver;
     const mayOwn = (session: number): boolean =>
-      workload.some((client) => client.mayOwn(session)) ||
-      this.#mayOwnSession.some((owns) => owns(session));
+      [...workload, this.#calls].some((client) => client.mayOwn(session));
     const expiring = new ExpiringKeys(cluster, history);
     const edgeCases = new EdgeCaseCommands(cluster, { mayOwn });
     const until = (it: { isOver: boolean }, start: (pace: number) => void): Clients => ({
@@ -137,7 +149,7 @@ export class Workloads {
     });
     const alone = (start: (pace?: number) => void): Clients => ({ start, end() {} });
     return [
-      ['registers', until(expiring, (ms) => expiring.start(ms)), 30, expiringMs],
+      ['registers', until(expiring, (ms) => expiring.start(ms)), 100, expiringMs],
       ['edge-cases', until(edgeCases, (ms) => edgeCases.start(ms)), 5, roughMs],
       ['scripts', until(edgeCases, (haste) => edgeCases.startScripts(haste)), HASTE, 1],
       ['mixed', alone((haste) => startCombinedFeatures(cluster, isOver, haste)), HASTE / 2],
@@ -153,8 +165,6 @@ export class Workloads {
     const queues = new QueueClients(scenario);
     const pool = new QueueClients(scenario, queues);
     const checked = { cluster, nodes, mayFlush: false };
-    const calls = new CallClient({ name: 'y0', ...checked });
-    this.#mayOwnSession.push((session) => calls.mayOwn(session));
     const transactionMs = this.#draw('transactions', TRANSACTION_INTERVALS_MS);
     const transactions = ['x0', 'x1'].map(
       (name): Row => [
@@ -180,7 +190,7 @@ export class Workloads {
       ['search', new SearchClient(scenario, 'f0'), HASTE],
       ['floods', new MalformedClients({ world, nodes, connectionsMax }), 300, workload.rudeMs],
       ...transactions,
-      ['calls', calls, 6, this.#draw('calls', CALL_INTERVALS_MS)],
+      ['calls', this.#calls, 6, this.#draw('calls', CALL_INTERVALS_MS)],
       ['connections', new ConnectionPairs(scenario)],
     ];
   }
@@ -198,8 +208,8 @@ export class Workloads {
     const readers = this.#hasReadingClients() ? ['r2'] : [];
     const lockWatchers = seesAbsence ? ['r3', 'r4'] : [];
     return [
-      ...['r0', 'r1'].map((name): Row => ['registers', client(name), 15, redisMs]),
-      ...readers.map((name): Row => ['registers', client(name, true), 15, readingMs]),
+      ...['r0', 'r1'].map((name): Row => ['registers', client(name), 80, redisMs]),
+      ...readers.map((name): Row => ['registers', client(name, true), 80, readingMs]),
       ...lockWatchers.map((name): Row => ['locks', client(name, false, true), 5, redisMs]),
     ];
   }

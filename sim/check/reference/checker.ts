@@ -237,13 +237,16 @@ export class ReferenceChecker {
         `  ${showPlace(it)} ${it.what}`,
         ...this.#log.showWrites(it, index, then.journal),
       ]);
-    const { chainLow, chainHigh } = this.#witnessAt(index).state;
+    const witness = this.#witnessAt(index);
+    const { chainLow, chainHigh } = witness.state;
+    const broken = errorOf(() => witness.checkWhole());
     const isApplyRight = then.#chain.low === chainLow && then.#chain.high === chainHigh;
     const lines = [
-      `at index ${index} a replica of group ${then.store!.group} differs from the reference in ${differences.length} keys`,
+      `at index ${index} a replica of group ${then.store!.group} differs from the reference${differences.length > 0 ? '' : ', though in no key'}`,
       ...keyLines,
       ...showTotals(state, then.store!),
       ...showEntry(index, entries.at(-1)!),
+      ...(broken === null ? [] : [`  The store's own checks then say: ${broken.message}`]),
       isApplyRight ? ONLY_THE_REPLICA : EVERY_STORE,
     ];
     violate('state-machine-safety', lines.join('\n'));
@@ -253,7 +256,8 @@ export class ReferenceChecker {
 const ONLY_THE_REPLICA =
   '  A store that only applies the log agrees with the reference. So the cause lies in what a node adds:\n' +
   '  cold values, snapshots, paused commands, moved records, or the replay of a script from its effects.';
-const EVERY_STORE = '  A store that only applies the log differs too. So the cause lies in apply.';
+const EVERY_STORE =
+  '  A store that only applies the log differs too. So the cause lies in src/core, in what these commands run.';
 
 function showTotals(state: StoreState, { revision, keys }: ReferenceStore): string[] {
   const totals = [

@@ -93,11 +93,11 @@ const SCENARIOS: readonly (readonly [stream: string, ...steps: Step[]])[] = [
 /** The share of runs with final scenarios. They take many seconds in which clients are idle. */
 const RUN_PERMILLE = 400;
 
-/** Call it on a cluster that has converged. */
-export function runFinalScenarios(scenario: Scenario): void {
+/** Call it on a cluster that has converged. Unless `isCertain`, it runs them only by chance. */
+export function runFinalScenarios(scenario: Scenario, isCertain: boolean): void {
   const { world } = scenario;
   const shared = world.streams.stream('drill');
-  if (!shared.permille(RUN_PERMILLE)) return;
+  if (!shared.permille(RUN_PERMILLE) && !isCertain) return;
   world.steady();
   for (const [name, ...steps] of SCENARIOS) {
     const stream = name === 'drill' ? shared : world.streams.stream(name);

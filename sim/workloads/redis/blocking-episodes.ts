@@ -68,7 +68,7 @@ export function* blockingEpisode(stage: Stage): Episode {
       ? ['RPUSH', key, ...ELEMENTS]
       : ['ZADD', key, ...ELEMENTS.flatMap((it, at) => [`${at}`, it])];
   const keys = [first, template.includes('second') ? second : first] as const;
-  const episode = stream.pick([popAtOnce, popLater, popLater, timeOut, leave, leave]);
+  const episode = stream.pick([popAtOnce, popAtOnce, popLater, popLater, timeOut, leave, leave]);
   yield* episode({ ...stage, keys, isList, pop, push });
   // The model does not know what has returned, so nothing judges these replies.
   pair.rival.caller.sendAll([first, second, moved].map((key) => ['DEL', key]));

@@ -2,19 +2,25 @@
  * Two Redis connections that share keys which nobody else writes, and take turns. So
  * check/connection-model.ts predicts every reply, and check/connection-order.ts the order in the log.
  *
+ * availability: until the first fault, no request fails for want of a leader, and no connection is closed.
  * After an unknown outcome the pair is lost, and its keys are never used again.
  */
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { ConnectionModel, ModelKeys } from '../../check/connection-model.ts';
 import { ConnectionOrder } from '../../check/connection-order.ts';
+import { violate } from '../../check/online/violate.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
 import { Caller } from './caller.ts';
 
 export type Words = readonly string[];
 
+const SERVED_MIN = 50;
 /** After these errors the request has not run. */
 const REFUSAL = /^-(LOADING|CLUSTERDOWN|TRYAGAIN|REFUSED|OOM|MISCONF) /;
+
+/** The errors of a cluster that is out of order. */
+const OUTAGE = /^-(LOADING|CLUSTERDOWN|TRYAGAIN|UNCERTAIN) /;
 
 export interface Side {
   readonly caller: Caller;
@@ -27,7 +33,7 @@ export class ConnectionPair {
   readonly order: ConnectionOrder;
   readonly keys: ModelKeys;
   readonly rival: Side;
-  main: Side;
+  readonly main: Side;
   served = 0;
   #isInDoubt = false;
   readonly #scenario: Scenario;
@@ -52,12 +58,24 @@ export class ConnectionPair {
   }
 
   get isLost(): boolean {
+    return this.#isInDoubt || this.isCutOff;
+  }
+
+  get isCutOff(): boolean {
     const isGone = ({ caller }: Side): boolean => caller.isOver || caller.isOverdue;
-    return this.#isInDoubt || isGone(this.main) || isGone(this.rival);
+    return isGone(this.main) || isGone(this.rival);
   }
 
   get isIdle(): boolean {
     return this.main.caller.isIdle && this.rival.caller.isIdle;
+  }
+
+  /** Fails unless something explains the outage. A cluster that has yet to serve this pair may still be forming. */
+  checkCause(what: string): void {
+    const { config, world } = this.#scenario.cluster;
+    if (this.served < SERVED_MIN || config.dense?.isCalm !== true) return;
+    if (Object.keys(world.faults.summary()).length > 0) return;
+    violate('availability', `${what}, although the cluster has had no fault`);
   }
 
   disconnect(): void {
@@ -78,6 +96,7 @@ export class ConnectionPair {
 
   /** Whether the reply shows a request that has run. Unless `isVital`, the pair goes on after a refusal. */
   isServed(reply: string, isVital = true): boolean {
+    if (OUTAGE.test(reply)) this.checkCause(`a request gets ${reply.trimEnd()}`);
     const isRefused = REFUSAL.test(reply);
     this.#isInDoubt ||= reply.startsWith('-UNCERTAIN ') || (isRefused && isVital);
     return !this.#isInDoubt && !isRefused;

@@ -17,6 +17,7 @@ import { ConnectionPair, type Side, type Words } from './connection-pair.ts';
 const PAIR_EVENT = eventKind('pairs');
 const PAIRS = 2;
 const STEP_MS = 2;
+const REWRITES = 6;
 /** The largest is longer than the four blocks above which a request keeps only a cold string's CRCs. */
 const VALUE_BYTES = [0, 0, 30, 300, 300, 300, 1_000, 3_000];
 const LARGE_VALUE = { bytes: 70_000, permille: 4 };
@@ -85,10 +86,11 @@ class Player {
     const episodes = [
       () => this.#pipeline(),
       () => this.#transaction(),
+      () => this.#rewrite(),
       () => blockingEpisode({ scenario, stream, pair, serial: ++this.#episodes }),
       () => this.#readOthers(),
     ];
-    return episodes[stream.weighted([6, 3, 2, 2])]!();
+    return episodes[stream.weighted([6, 3, 1, 2, 2])]!();
   }
 
   *#pipeline(): Episode {
@@ -97,6 +99,15 @@ class Player {
       stream.pick([WRITES, READS, SWITCHES, ACROSS_DATABASES][stream.weighted([10, 7, 2, 1])]!);
     this.#send(this.pair.main, Array.from({ length: stream.pick([2, 6, 12]) }, draw));
     yield;
+  }
+
+  /** A value is written again and again while it leaves memory, each time with the same bytes. */
+  *#rewrite(): Episode {
+    const words = this.#wordsOf(this.#stream.pick(['SET blob filler', 'HSET hash field filler']));
+    for (let left = REWRITES; left > 0; left--) {
+      this.pair.send(this.pair.main, [words]);
+      yield;
+    }
   }
 
   *#transaction(): Episode {
@@ -212,7 +223,10 @@ export class ConnectionPairs {
       player.step();
       return;
     }
+    if (player?.pair.isCutOff === true)
+      player.pair.checkCause('a connection is closed or gets no reply');
     player?.pair.disconnect();
+    this.#players[at] = null;
     const prefix = `{pair${this.#pairs.length}}`;
     const group = scenario.groupOf(prefix);
     if (scenario.cluster.reference(group) === null || scenario.leader(group) === null) return;

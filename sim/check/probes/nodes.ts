@@ -66,7 +66,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
   observeScripts(state, seen, probes);
   if (state.values.isActive) observeValues(state, probes);
   const { reads } = storeOut;
-  if (reads.count > 0) probes.sometimes('answer-short', reads.isShort(reads.count - 1));
+  for (let row = 0; row < reads.count; row++) probes.sometimes('answer-short', reads.isShort(row));
   if (swim !== null && swim.counters.refutations !== seen.refutations) {
     probes.sometimes('swim-refutation', swim.counters.refutations > seen.refutations);
     seen.refutations = swim.counters.refutations;

@@ -17,6 +17,8 @@ import { type Caller, hostOf } from './callers.ts';
 /** The clients that are kept. It exceeds the number of requests that can be in progress. */
 const CLIENTS_MAX = 64;
 const STORE_TIMEOUT_MS = 8000;
+/** A line of a console may take so many times as long, because it may have to hash passwords. */
+const CONSOLE_PATIENCE = 3;
 
 export class LocalConnectors {
   readonly #open: OpenLocal;
@@ -34,15 +36,17 @@ export class LocalConnectors {
     return stretched(STORE_TIMEOUT_MS, this.#config);
   }
 
-  /** `mayBeAudited`: the client is one for the caller's host, so that the audit trail can name that. */
-  of(caller: Caller, mayBeAudited = false): Connector {
+  /** A console's client is one for the caller's host, so that the audit trail can name that. */
+  of(caller: Caller, isConsole = false): Connector {
     const user = caller.proof === 'none' ? null : caller.user.name;
-    const clientOf = (): ApexClient => this.#clientOf(user, mayBeAudited ? hostOf(caller) : null);
+    const timeoutMs = this.#timeoutMs * (isConsole ? CONSOLE_PATIENCE : 1);
+    const clientOf = (): ApexClient =>
+      this.#clientOf(user, isConsole ? hostOf(caller) : null, timeoutMs);
     return {
       get client() {
         return clientOf();
       },
-      openResp: async () => new RespConnection(this.stream(caller), { timeoutMs: this.#timeoutMs }),
+      openResp: async () => new RespConnection(this.stream(caller), { timeoutMs }),
     };
   }
 
@@ -56,11 +60,11 @@ export class LocalConnectors {
     for (const client of this.#clients.values()) void client.close();
   }
 
-  #clientOf(user: string | null, address: string | null): ApexClient {
-    const key = `${user ?? ''} ${address ?? ''} ${this.#timeoutMs}`;
+  #clientOf(user: string | null, address: string | null, timeoutMs: number): ApexClient {
+    const key = `${user ?? ''} ${address ?? ''} ${timeoutMs}`;
     const behalf = address === null ? null : { address, user: null };
     const open = () => this.#open(user, behalf);
-    const client = this.#clients.get(key) ?? localClient(open, this.#timeoutMs);
+    const client = this.#clients.get(key) ?? localClient(open, timeoutMs);
     if (this.#isClosed) void client.close();
     void remember(this.#clients, [key, client], CLIENTS_MAX)?.close();
     return client;
@@ -74,5 +78,7 @@ export function localClient(openStream: () => Duplex, timeoutMs: number): ApexCl
     environment: false,
     redirects: false,
     timeoutMs,
+    // The node is in this process, so it is never lost. Another attempt would only start slow work again.
+    stallTimeoutMs: timeoutMs,
   });
 }

@@ -7,8 +7,15 @@ import { decodeKey, encodeKey } from '../operator/http/key-text.ts';
 import { CAPACITY_COLUMNS } from '../operator/status/capacity-texts.ts';
 import type { ClusterView } from '../operator/status/types.ts';
 import { type Branch, typesOf } from '../operator/usage/sums.ts';
-import { percentText, queryOf, rowsOf, type Survey, surveys } from '../operator/usage/survey.ts';
-import { MEMORY_PATH, type UsagePage } from '../operator/usage/types.ts';
+import {
+  measureOf,
+  percentText,
+  queryOf,
+  rowsOf,
+  type Survey,
+  surveys,
+} from '../operator/usage/survey.ts';
+import { MEMORY_PATH, type Measure, type UsagePage } from '../operator/usage/types.ts';
 import { column, type Listing, note, type OutputForm, textIn } from '../terminal/output.ts';
 import { Progress, sizeText } from '../terminal/progress.ts';
 import { printable } from '../terminal/quoting.ts';
@@ -35,13 +42,15 @@ export function register(program: Command): void {
     .addOption(timeoutOption(READ_FOR_MS, 'read keys for this long, and estimate the rest'));
   withClusterFlags(command).action(async (prefix: string, flags: Flags) => {
     const { api, form } = await openCluster(command);
-    const nodesText = async () => textIn(form, nodesOf(await api.get('/api/v1/cluster')));
-    if (flags.limits) return void process.stdout.write(await nodesText());
+    const view: ClusterView = await api.get('/api/v1/cluster');
+    const nodesText = textIn(form, nodesOf(view));
+    if (flags.limits) return void process.stdout.write(nodesText);
     // The table shows `app:` as `app:*`, so both mean the same.
-    const survey = await readSurvey(api, encodeKey(encodeUtf8(prefix.replace(/\*$/, ''))), flags);
+    const start = encodeKey(encodeUtf8(prefix.replace(/\*$/, '')));
+    const survey = await readSurvey(api, start, flags, measureOf(view));
     process.stdout.write(memoryText(survey, form, flags.largest === true));
     const isOverview = form === 'table' && prefix === '' && !flags.largest;
-    if (isOverview) process.stdout.write(`\n${await nodesText()}`);
+    if (isOverview) process.stdout.write(`\n${nodesText}`);
     if (survey.covered === 1) return;
     const sample = percentText(survey.covered, 1);
     note(`note: these are estimates from ${sample} of the keys; a longer --timeout reads more`);
@@ -49,14 +58,19 @@ export function register(program: Command): void {
 }
 
 /** Reads pages until all keys with the percent-encoded prefix are covered, or the time is over. */
-export async function readSurvey(api: MemberApi, prefix: string, { db, timeout }: Flags) {
+export async function readSurvey(
+  api: MemberApi,
+  prefix: string,
+  { db, timeout }: Flags,
+  by: Measure = 'bytes',
+) {
   const stopAt = performance.now() + timeout;
   const progress = new Progress();
   const pageAt = (cursor: string): Promise<UsagePage> =>
-    api.get(`${MEMORY_PATH}?${queryOf({ db: db ?? null, prefix }, cursor)}`);
+    api.get(`${MEMORY_PATH}?${queryOf({ db: db ?? null, prefix, by }, cursor)}`);
   let last: Survey | null = null;
   try {
-    for await (last of surveys(pageAt)) {
+    for await (last of surveys(pageAt, by)) {
       if (performance.now() >= stopAt) break;
       const { covered, total } = last;
       progress.show('reading keys', Math.round(covered * total.keys), total.keys);
@@ -74,6 +88,8 @@ function memoryText(survey: Survey, form: OutputForm, isLargest: boolean): strin
   if (form !== 'table') return prefixes;
   const { trees, indexes, otherBytes } = survey;
   const parts = trees.length === 0 ? ['No keys.\n'] : [prefixes, largest];
+  if (survey.by === 'memoryBytes' && trees.length > 0)
+    parts.push('These are ranked by memory, because that limit comes first.\n');
   if (indexes.largest.length > 0) parts.push(textIn(form, indexesOf(survey)));
   if (indexes.bytes > 0) parts.push(`All search indexes take ${sizeText(indexes.bytes)}.\n`);
   if (otherBytes > 0)
@@ -110,15 +126,21 @@ function prefixesOf(survey: Survey, form: OutputForm): Listing {
     `${'  '.repeat(depth)}${shown(branch.prefix)}*`,
     sizeText(branch.bytes),
     percentText(branch.bytes, survey.total.bytes),
+    sizeText(branch.memoryBytes),
+    percentText(branch.memoryBytes, survey.total.memoryBytes),
     `${branch.keys}`,
     percentText(branch.lastingBytes, branch.bytes),
     typesOf(branch)
       .map(([type, bytes]) => `${typeName(type)} ${percentText(bytes, branch.bytes)}`)
       .join(', '),
   ];
-  const raw = ([{ db, prefix, bytes, keys, lastingBytes }]: [Branch, number]): string[] =>
-    [db, shown(prefix), bytes, keys, lastingBytes].map(String);
-  const figures = ['SIZE', 'SHARE', 'KEYS', 'NO EXPIRY'].map((title) => column(title, true));
+  const raw = ([{ db, prefix, bytes, keys, lastingBytes, memoryBytes }]: [
+    Branch,
+    number,
+  ]): string[] => [db, shown(prefix), bytes, keys, lastingBytes, memoryBytes].map(String);
+  const figures = ['SIZE', 'SHARE', 'IN MEMORY', 'OF MEMORY', 'KEYS', 'NO EXPIRY'].map((title) =>
+    column(title, true),
+  );
   return {
     columns: [column('DB', true), column('PREFIX'), ...figures, column('TYPES')],
     rows: branches.map(form === 'raw' ? raw : forPeople),
@@ -128,13 +150,16 @@ function prefixesOf(survey: Survey, form: OutputForm): Listing {
 }
 
 function largestOf({ largest }: Survey, form: OutputForm): Listing {
-  const rows = largest.map(({ db, key, isCut, bytes, type, isLasting }) => [
+  const size = form === 'raw' ? String : sizeText;
+  const rows = largest.map(({ db, key, isCut, bytes, memoryBytes, type, isLasting }) => [
     `${db}`,
     `${shown(key)}${isCut ? '…' : ''}`,
-    form === 'raw' ? `${bytes}` : sizeText(bytes),
+    size(bytes),
     typeName(type),
     isLasting ? 'no' : 'yes',
+    size(memoryBytes),
   ]);
   const columns = [column('DB', true), column('LARGEST KEYS'), column('SIZE', true)];
-  return { columns: [...columns, column('TYPE'), column('EXPIRES')], rows, items: largest };
+  const others = [column('TYPE'), column('EXPIRES'), column('IN MEMORY', true)];
+  return { columns: [...columns, ...others], rows, items: largest };
 }

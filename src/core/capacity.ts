@@ -1,4 +1,4 @@
-/** What a node tells operators about its memory, its value files and its limits. Types only. */
+/** What a node tells operators about its memory, its value files and its limits. */
 
 export interface Limit {
   readonly name: 'quota' | 'maxmemory' | 'memory' | 'disk';
@@ -7,8 +7,15 @@ export interface Limit {
   readonly limitBytes: number;
 }
 
+export const shareOf = ({ usedBytes, limitBytes }: Limit): number =>
+  usedBytes / Math.max(1, limitBytes);
+
+export const byShare = (left: Limit, right: Limit): number => shareOf(right) - shareOf(left);
+
 /** node/storage/memory-use.ts explains the fields that have no comment. */
 export interface Capacity {
+  /** The limit of the whole process. Older nodes leave it out, and it is 0 if the node has none. */
+  readonly memoryLimitBytes?: number;
   readonly memoryBytes: number;
   /** Values move to disk while `memoryBytes` is above this. */
   readonly budgetBytes: number;

@@ -249,7 +249,12 @@ function keyRoutes(keys: Keys, connectors: LocalConnectors): Route[] {
     { ...DATA, path: '/api/v1/keys', answer: by(listKeys) },
     { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by(describeKeys) },
     { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by(elements) },
-    { ...DATA, path: '/api/v1/document', methods: [...READING, 'PUT'], answer: by(document) },
+    {
+      ...DATA,
+      path: '/api/v1/document',
+      methods: [...READING, 'PUT', 'POST'],
+      answer: by(document),
+    },
     { ...DATA, path: '/api/v1/search', answer: by(search) },
     { ...DATA, path: '/api/v1/rename', methods: ['POST'], answer: by(copying('rename')) },
     { ...DATA, path: '/api/v1/copy', methods: ['POST'], answer: by(copying('copy')) },

@@ -68,9 +68,9 @@ export function collectionTests(site: Site): void {
       await rows(page).first().waitFor();
       await call('RPUSH', 'jobs', 'unseen');
       await eraseKey();
-      await page.getByText('so it was not deleted').waitFor();
+      await page.getByText('The key was not deleted').waitFor();
       assert.equal(await call('LLEN', 'jobs'), 2);
-      await button(page, 'Reload').click();
+      await button(page, 'Keep it').click();
       await rows(page).nth(1).waitFor();
       await eraseKey();
       await until(async () => (await call('EXISTS', 'jobs')) === 0);

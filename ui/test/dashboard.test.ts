@@ -4,6 +4,7 @@ import { after, suite } from 'node:test';
 import { activityTests } from './activity.ts';
 import { auditTests } from './audit.ts';
 import { Site } from './browser.ts';
+import { busyKeyTests } from './busy-keys.ts';
 import { changeTests } from './changes.ts';
 import { clusterTests, failureTests } from './cluster.ts';
 import { collectionTests } from './collections.ts';
@@ -12,6 +13,7 @@ import { etcdTests } from './etcd.ts';
 import { findingTests } from './finding.ts';
 import { groupTests } from './groups.ts';
 import { keyTests } from './keys.ts';
+import { limitTests, smallMachineTests } from './limits.ts';
 import { loginTests } from './login.ts';
 import { memberTests } from './members.ts';
 import { memoryTests } from './memory.ts';
@@ -34,7 +36,7 @@ after(async () => {
 const IN_TURN = { concurrency: 1 };
 
 // These mostly wait, for a page's next update or for an election. So they run side by side.
-suite('clusters', { concurrency: 2 }, () => {
+suite('clusters', { concurrency: 3 }, () => {
   suite('the shared one', IN_TURN, () => {
     suite('overview, ring, latency and logs', () => clusterTests(site));
     suite('failing nodes', () => failureTests(site));
@@ -45,6 +47,10 @@ suite('clusters', { concurrency: 2 }, () => {
     suite('groups', () => groupTests(site));
     suite('standby', () => standbyTests(site));
   });
+  suite('single nodes', IN_TURN, () => {
+    suite('a small machine', () => smallMachineTests(site));
+    suite('a full memory', () => limitTests(site));
+  });
 });
 suite('console', () => consoleTests(site));
 suite('etcd', () => etcdTests(site));
@@ -54,6 +60,7 @@ suite('memory', () => memoryTests(site));
 suite('finding keys', () => findingTests(site));
 suite('collections', () => collectionTests(site));
 suite('JSON and search', () => searchTests(site));
+suite('busy keys', () => busyKeyTests(site));
 suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));
 suite('simulator', () => simulatorTests(site));

@@ -109,7 +109,7 @@ export function loginTests(site: Site): void {
       await button(page, 'Copy').click();
       await page.getByLabel('New name').fill('elsewhere');
       await button(page, 'Copy the key').click();
-      await see(page, 'FORBIDDEN');
+      await see(page, 'The user app may not write the key elsewhere in database 0');
       await page.getByLabel('New name').fill('app:copy');
       await button(page, 'Copy the key').click();
       await page.getByRole('heading', { name: 'app:copy' }).waitFor();

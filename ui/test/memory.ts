@@ -45,7 +45,10 @@ export function memoryTests(site: Site): void {
         await see(page, 'All keys were read');
         return (await prefixRow(page, 'ranking:').count()) === 1;
       });
-      assert.match(await textOf(prefixRow(page, 'session:')), /^session:681 KiB1\d %9000 %$/);
+      assert.match(
+        await textOf(prefixRow(page, 'session:')),
+        /^session:6\d\d KiB 1\d %6\d\d KiB 1\d %9000 %$/,
+      );
       await checkView(page, 'memory');
       const table = await run(
         'src/main.ts',
@@ -55,7 +58,10 @@ export function memoryTests(site: Site): void {
         '-o',
         'table',
       );
-      assert.match(table, /session:\* +68\d\.\d KiB +1\d % +900 +0 % +string 100 %/);
+      assert.match(
+        table,
+        /session:\* +68\d\.\d KiB +1\d % +6\d\d\.\d KiB +1\d % +900 +0 % +string 100 %/,
+      );
       assert.match(table, /LARGEST KEYS.*\n +0 +queue:mail:waiting +[\d.]+ KiB +list +no/);
 
       await page.locator('.treemap a', { hasText: 'queue:' }).click({ position: { x: 9, y: 9 } });
@@ -98,7 +104,7 @@ export function memoryTests(site: Site): void {
       const indexes = page.getByLabel('Table of the largest search indexes');
       await indexes.getByRole('row', { name: /^people [\d.]+ (Ki)?B$/ }).waitFor();
       const data = page.getByLabel('Table of the data in memory and on disk');
-      await data.getByRole('row', { name: /^2 [\d.]+ MiB of [\d.]+ [MG]iB 0 B/ }).waitFor();
+      await data.getByRole('row', { name: /^2 \w+, .* [\d.]+ MiB [\d.]+ ([KM]i)?B 0 B 0 B/ }).waitFor();
       await indexes.getByRole('link', { name: 'people' }).click();
       await see(page, '800 matches');
     });
@@ -138,7 +144,7 @@ export function memoryTests(site: Site): void {
       await changeSettings(cluster, { ...scope, maxmemory: 4 * 2 ** 20 });
       await see(page, 'keys with the prefix cache:');
       await see(page, '4 MiB maxmemory');
-      await see(page, /Fill[1-9]\d* %/);
+      await see(page, /Fillmaxmemory [1-9]\d* % full/);
       await see(page, /Evicted keys[1-9][\d,]* /);
       await Promise.all(['session:1', 'session:none'].map((key) => client.get(key)));
       await see(page, /^50\.0 % in the last/);

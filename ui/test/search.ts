@@ -151,6 +151,8 @@ export function searchTests(site: Site): void {
       await call('DEL', 'bike:30');
       await page.goBack();
       await link(page, 'bike:10').waitFor();
+      await ask(page, '@price:[a b]');
+      await see(page, 'takes numbers, as in @price:[1 5]');
       await ask(page, '@kind:{road} @price:[28 +inf]');
       await see(page, '1 match');
       await ask(page, '@kind:{city}');
@@ -210,6 +212,8 @@ export function searchTests(site: Site): void {
       await see(page, 'This index has @title, @tags');
       await ask(page, '@tags:{sale');
       await see(page, 'Close each bracket');
+      await ask(page, 'tags:{sale}');
+      await see(page, /Put @ before the name.*Write @tags:\{sale\}/);
       const example = await textOf(page.locator('#attributes .tag').last());
       await ask(page, example.replace('tag', 'false'));
       await link(page, 'good:1').waitFor();

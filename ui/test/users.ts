@@ -7,6 +7,9 @@ import { button, checkView, type Site, see, textOf, until } from './browser.ts';
 
 const MARKUP = '<img/src=x>';
 const RULES = `on >pw ~shop:* %R3~${MARKUP} &orders +@all -@admin -flushall -script|flush`;
+/** Whether the page's node still lets its user write. */
+const WRITABLE = `fetch('../api/v1/login', { headers: { 'x-apex-login': localStorage['apex-kv-login /ui/'] } })
+  .then((answer) => answer.json()).then(({ writable }) => writable.length > 0)`;
 
 const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
 
@@ -48,7 +51,7 @@ export function userTests(site: Site): void {
       await commands.getByRole('row', { name: 'generic FLUSHALL none' }).waitFor();
     }));
 
-  test('a user without admin sees only its own rights', () =>
+  test('a user without admin sees only its own rights, and is offered only what it may do', () =>
     site.visit(async (page) => {
       await page.goto(site.url(2, 'login'));
       await page.getByLabel('User', { exact: true }).fill('shop');
@@ -60,5 +63,29 @@ export function userTests(site: Site): void {
       await card(page, 'Commands of shop').getByText('SCRIPT FLUSH').waitFor();
       assert.doesNotMatch(await textOf(page.locator('main')), /default|Refused logins/);
       await checkView(page, 'users-restricted');
+      const offered = (names: RegExp) =>
+        page.locator('main :is(a, button, label)').getByText(names);
+      await page.goto(site.url(2, 'settings'));
+      await see(page, 'A change needs the right admin');
+      assert.equal(await offered(/^Change$/).count(), 0);
+      await site.client.call(['SET', 'shop:text', 'a']);
+      await site.client.call(['HSET', 'shop:hash', 'field', 'a']);
+      await page.goto(site.url(2, 'keys?key=shop:text'));
+      await page.getByRole('textbox', { name: 'Value as text' }).fill('b');
+      await setUser('-@backup resetkeys %R~shop:*');
+      await until(async () => !(await page.evaluate(WRITABLE)));
+      await button(page, 'Save').click();
+      await see(page, 'The user shop may not write the key shop:text in database 0');
+      await button(page, 'Discard').click();
+      await see(page, /revision \d[\d,]*$/);
+      await page.reload();
+      for (const key of ['shop:text', 'shop:hash']) {
+        await page.getByRole('link', { name: key }).click();
+        await see(page, key === 'shop:text' ? 'Download' : 'Hash · 1 field');
+        await see(page, 'You may read');
+        const changes = /^(New key|Save|Upload|Rename|Copy|Add field|Delete.*)$/;
+        assert.deepEqual(await offered(changes).allTextContents(), []);
+      }
+      await checkView(page, 'keys-read-only');
     }));
 }

@@ -41,7 +41,7 @@ export const FINDINGS = {
   FILE_SIZE_LIMITED: ['limits', 'error', 'Remove LimitFSIZE or `ulimit -f`.'],
   FEW_CORES: ['limits', 'warning', 'Give the node two cores or more, and no CPU limit.'],
   MEMORY_SMALL: ['memory', 'warning', 'Give the node more memory.'],
-  MEMORY_NEARLY_FULL: ['memory', 'warning', 'Give every node more memory, or delete keys. Below feature level 8, raise the level, so that values move to disk.'],
+  MEMORY_NEARLY_FULL: ['memory', 'warning', FILL_REMEDIES.MEMORY_NEARLY_FULL],
   CANNOT_LISTEN: ['ports', 'error', 'Stop the program that has the port, or correct --port and --listen.'],
   LISTENS_ON_LOOPBACK: ['ports', 'error', 'Set --listen to an address that the members reach, or to 0.0.0.0.'],
   PORT_CLOSED: ['ports', 'error', "Check the name, the firewalls of both machines, and the other node's --listen."],

@@ -26,7 +26,7 @@ interface Described {
   readonly level: number;
   /** The id of the type in a payload of DUMP, from `moduleIdOf`. */
   readonly payloadId: bigint;
-  /** The words before the key of a command that returns the size for the dashboard. By default MEMORY USAGE. */
+  /** The words before the key of a command that returns the size for the dashboard, without reading the value. By default MEMORY USAGE. */
   readonly sizeCommand?: readonly string[];
   /** The name under which MODULE LIST shows the type's commands, if libraries look for them there. */
   readonly moduleName?: string;

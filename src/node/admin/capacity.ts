@@ -1,7 +1,7 @@
 /** Gathers a node's `Capacity`, from which INFO, metrics, the CLI and the dashboard take their figures. */
 import { sumOf } from '../../base/lists.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import type { Capacity, Limit } from '../../core/capacity.ts';
+import { byShare, type Capacity, type Limit } from '../../core/capacity.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
 import { logicalBytes } from '../../core/engine/totals.ts';
@@ -15,11 +15,6 @@ import type { LogSpaceView } from '../storage/view.ts';
 
 type CapacityView = CommonView & Pick<LogSpaceView, 'space'>;
 
-export const shareOf = ({ usedBytes, limitBytes }: Limit): number =>
-  usedBytes / Math.max(1, limitBytes);
-
-const byShare = (left: Limit, right: Limit): number => shareOf(right) - shareOf(left);
-
 export function capacityOf(node: CapacityView): Capacity {
   const { isExhausted, ...use } = memoryUseOf(node);
   const stores = node.groups.map(({ store }) => store).filter(({ settings }) => settings !== null);
@@ -28,6 +23,7 @@ export function capacityOf(node: CapacityView): Capacity {
   const isServing = node.phase === 'serving' && stores.length > 0;
   return {
     ...use,
+    memoryLimitBytes: node.config.memoryLimitBytes,
     budgetBytes: node.space.memory.budgetBytes,
     cacheBytes: sumOf(caches, (store) => evictionOf(store)!.census.evictableBytes),
     cacheLimitBytes: Number.isFinite(cacheLimit) ? Math.floor(cacheLimit) : 0,

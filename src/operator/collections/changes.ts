@@ -1,11 +1,11 @@
-/**
- * Changes one element. Only that element must be as the user saw it, so a collection in use can
- * be edited. The key's revision guards the moment between the check and the change.
- */
+/** Changes one element. Only that element must be as the user saw it, so a collection in use can be edited. */
 
 import { randomBytes } from 'node:crypto';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
+import { formatDouble } from '../../base/double.ts';
 import { type Answer, DONE, MISSING, malformed, refusal, wrongType } from '../http/answer.ts';
+import type { Caller } from '../http/callers.ts';
+import { CHANGED, changePart, NIL, type Plan } from './parts.ts';
 import { type Found, findAgain, hasNames, readNamed } from './reading.ts';
 import type { StoredKey } from './stored-key.ts';
 import {
@@ -15,18 +15,12 @@ import {
   type Content,
   type ElementChange,
   isCollection,
+  type KeyFacts,
 } from './types.ts';
 
-const ATTEMPTS_MAX = 16;
 const SCORE = /^[+-]?(inf|(\d+\.?\d*|\.\d+)(e[+-]?\d+)?)$/i;
 const BASE64 = /^[A-Za-z\d+/]*={0,2}$/;
 const REMOVING = { hash: 'HDEL', set: 'SREM', zset: 'ZREM' };
-
-export const CHANGED = refusal(
-  412,
-  'CONDITION_FAILED',
-  'the element was changed, moved or removed since it was listed',
-);
 
 const taken = (what: string): Answer =>
   refusal(412, 'CONDITION_FAILED', `this ${what} exists already`);
@@ -40,6 +34,7 @@ type Edit = Extract<ElementChange, { ref: string }>;
 /** `change` is what the caller has sent, and may have any shape. */
 export async function applyChange(
   key: StoredKey,
+  caller: Caller,
   change: ElementChange,
   match: Uint8Array | null,
 ): Promise<Answer> {
@@ -50,8 +45,9 @@ export async function applyChange(
       return await expire(key, change.ttlMs);
     case 'replace':
     case 'remove':
-      if (typeof change.ref === 'string') return await edit(key, change, match);
-      return malformed('name the element with its ref and digest');
+      if (typeof change.ref !== 'string')
+        return malformed('name the element with its ref and digest');
+      return await changePart(key, caller, (facts) => planOf(key, facts, change, match));
     default:
       return malformed('op is add, replace, remove or expire');
   }
@@ -86,24 +82,28 @@ async function add(key: StoredKey, addition: Addition): Promise<Answer> {
   return replies[0] === 0n ? taken(nameIn(type)) : DONE;
 }
 
-async function edit(key: StoredKey, change: Edit, match: Uint8Array | null): Promise<Answer> {
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const facts = await key.facts();
-    if (facts === null) return CHANGED;
-    const { type, size, revision } = facts;
-    if (!isCollection(type)) return wrongType(type);
-    const old = await findAgain(key, { type, match }, change);
-    if (old === null) return CHANGED;
-    const isRemoval = change.op === 'remove';
-    const commands = isRemoval
-      ? removing(key, type, old, size)
-      : await replacing(key, type, old, change);
-    if ('status' in commands) return commands;
-    // An entry or a member of a set cannot change. It can only be gone.
-    const isSafe = isRemoval && (type === 'stream' || type === 'set');
-    if ((await key.change(commands, isSafe ? null : revision)) !== null) return DONE;
-  }
-  return refusal(503, 'OVERLOADED', 'the key changes too often for this; use the console');
+async function planOf(
+  key: StoredKey,
+  { type, size }: KeyFacts,
+  change: Edit,
+  match: Uint8Array | null,
+): Promise<Plan | Answer> {
+  if (!isCollection(type)) return wrongType(type);
+  const old = await findAgain(key, { type, match }, change);
+  if (old === null) return CHANGED;
+  if (change.op === 'replace') return await replacing(key, type, old, change);
+  // An entry or a member of a set cannot change. It can only be gone.
+  const checks = type === 'stream' || type === 'set' ? [] : [checkOf(key, type, old)];
+  return { checks, commands: removing(key, type, old, size) };
+}
+
+/** Returns a read of the element, and the reply that it has while the element is unchanged. */
+function checkOf({ name }: StoredKey, type: CollectionType, old: Found): Word[] {
+  const [first, value] = old.words as [Buffer, Buffer];
+  if (type === 'list') return ['LINDEX', name, old.position!, first];
+  if (type === 'hash') return ['HGET', name, first, value];
+  if (type === 'set') return ['SISMEMBER', name, first, 1];
+  return ['ZSCORE', name, first, formatDouble(Number(old.score!.replace('inf', 'Infinity')))];
 }
 
 function removing({ name }: StoredKey, type: CollectionType, old: Found, size: number): Word[][] {
@@ -124,20 +124,23 @@ async function replacing(
   type: CollectionType,
   old: Found,
   content: Content,
-): Promise<Word[][] | Answer> {
+): Promise<Plan | Answer> {
   if (type === 'stream') return malformed('an entry of a stream cannot be changed');
   const words = wordsOf(type, content);
   if (typeof words === 'string') return malformed(words);
-  if (!hasNames(type)) return [['LSET', key.name, old.position!, ...words]];
+  const checks = [checkOf(key, type, old)];
+  if (!hasNames(type)) return { checks, commands: [['LSET', key.name, old.position!, ...words]] };
   const setting = [type === 'hash' ? 'HSET' : type === 'set' ? 'SADD' : 'ZADD', key.name, ...words];
   // HSET would remove the field's expiry.
   const [at = null] = type === 'hash' ? await key.fieldTimes('HPEXPIRETIME', [old.words[0]!]) : [];
   if (at !== null) setting.splice(0, 2, 'HSETEX', key.name, 'PXAT', at, 'FIELDS', 1);
   const name = words[type === 'zset' ? 1 : 0] as Buffer;
-  if (name.equals(old.words[0]!)) return [setting];
+  if (name.equals(old.words[0]!)) return { checks, commands: [setting] };
   if ((await readNamed(key, type, name)) !== null) return taken(nameIn(type));
+  if (type === 'zset') checks.push(['ZSCORE', key.name, name, NIL]);
+  else checks.push([type === 'hash' ? 'HEXISTS' : 'SISMEMBER', key.name, name, 0]);
   // In this order the key never becomes empty, so it keeps its expiry.
-  return [setting, ...removing(key, type, old, 0)];
+  return { checks, commands: [setting, ...removing(key, type, old, 0)] };
 }
 
 /** The element's words in a command, or what is wrong. */

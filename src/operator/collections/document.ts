@@ -1,7 +1,7 @@
-/** /api/v1/document: the text of a JSON key, with the headers and parameters of /api/v1/kv. */
+/** /api/v1/document: the text of a JSON key, with the headers and parameters of /api/v1/kv, and its members. */
 
 import { setImmediate } from 'node:timers/promises';
-import type { Word } from '../../../clients/js/apex_kv.mjs';
+import type { PutExpiry, Word } from '../../../clients/js/apex_kv.mjs';
 import { spanOf } from '../../core/commands/collection.ts';
 import { compactText, JSON_TYPE } from '../../core/features/json/public.ts';
 import {
@@ -14,8 +14,18 @@ import {
   wrongType,
 } from '../http/answer.ts';
 import { bytesParameter } from '../http/key-text.ts';
-import { conditionOf, expiryOf, type KeyExchange, VALUE_LIMIT, valueAnswer } from '../keys/keys.ts';
+import {
+  BAD_TTL,
+  conditionOf,
+  expiryOf,
+  type KeyExchange,
+  VALUE_LIMIT,
+  valueAnswer,
+} from '../keys/keys.ts';
+import { changePart, CHANGED as PART_CHANGED } from './parts.ts';
+import { CHANGE_LIMIT, readJson } from './routes.ts';
 import { StoredKey } from './stored-key.ts';
+import { type KeyFacts, MEMBERS_MAX, type Member, type MemberChanges } from './types.ts';
 
 /** The work of checking a text between two pauses. It takes about a millisecond. */
 const SLICE_WORK = 512 * 1024;
@@ -25,7 +35,9 @@ export async function document(exchange: KeyExchange, db: number): Promise<Answe
   const name = bytesParameter(exchange.search, 'key');
   if (name === null) return malformed('name a key with ?key=');
   const key = new StoredKey(exchange.connector.client, db, name);
-  return await (exchange.request.method === 'PUT' ? replace(key, exchange) : read(key));
+  const { method } = exchange.request;
+  if (method === 'POST') return await changeMembers(key, exchange);
+  return await (method === 'PUT' ? replace(key, exchange) : read(key));
 }
 
 /**
@@ -49,18 +61,54 @@ async function replace(key: StoredKey, exchange: KeyExchange): Promise<Answer> {
   const expiry = expiryOf(query.get('ttlMs'));
   if (typeof condition !== 'object' || condition?.is !== 'revision')
     return malformed('If-Match takes the revision of the key, or 0 for a new key');
-  if (expiry === null) return malformed('ttlMs is a positive integer or "keep"');
+  if (expiry === null) return BAD_TTL;
   const revision = Number(condition.revision);
   const facts = revision === 0 ? null : await key.facts();
   if ((facts?.revision ?? 0) !== revision) return CHANGED;
   if (facts !== null && facts.type !== JSON_TYPE) return wrongType(facts.type);
-  const commands: Word[][] = [['JSON.SET', key.name, '$', text]];
-  if (expiry.ttlMs !== undefined) commands.push(['PEXPIRE', key.name, expiry.ttlMs]);
-  else if (expiry.keepTtl !== true && facts?.ttlMs) commands.push(['PERSIST', key.name]);
+  const commands = [['JSON.SET', key.name, '$', text], ...expiring(key, expiry, facts)];
   // A transaction goes on after a command that fails, so a bad text would still change the expiry.
   const fault = commands.length > 1 ? await faultIn(text) : null;
   if (fault !== null) return malformed(fault);
   return (await key.change(commands, revision)) === null ? CHANGED : DONE;
+}
+
+function expiring({ name }: StoredKey, expiry: PutExpiry, facts: KeyFacts | null): Word[][] {
+  if (expiry.ttlMs !== undefined) return [['PEXPIRE', name, expiry.ttlMs]];
+  return expiry.keepTtl !== true && facts?.ttlMs ? [['PERSIST', name]] : [];
+}
+
+const isMember = (it: Member | null): boolean =>
+  typeof it?.path === 'string' &&
+  /^\$[.[]/.test(it.path) &&
+  (it.text === null || typeof it.text === 'string');
+
+const areMembers = (list: unknown): boolean =>
+  Array.isArray(list) && list.length <= MEMBERS_MAX && list.every(isMember);
+
+async function changeMembers(key: StoredKey, exchange: KeyExchange): Promise<Answer> {
+  const body = await readJson(exchange, CHANGE_LIMIT);
+  if ('status' in body) return body;
+  const { expected, changes } = body.sent as MemberChanges;
+  if (!areMembers(expected) || !areMembers(changes) || changes.length === 0)
+    return malformed(`expected and changes each list up to ${MEMBERS_MAX} paths with their texts`);
+  const expiry = expiryOf(exchange.query.get('ttlMs'));
+  if (expiry === null) return BAD_TTL;
+  for (const { path, text } of changes) {
+    const fault = text === null ? null : await faultIn(Buffer.from(text));
+    if (fault !== null) return malformed(`${path}: ${fault}`);
+  }
+  const { name } = key;
+  const checks = expected.map(({ path, text }) => ['JSON.GET', name, path, `[${text ?? ''}]`]);
+  const commands = changes.map(({ path, text }) =>
+    text === null ? ['JSON.DEL', name, path] : ['JSON.SET', name, path, text],
+  );
+  return await changePart(key, exchange.caller, async (facts) => {
+    if (facts.type !== JSON_TYPE) return wrongType(facts.type);
+    const replies = await Promise.all(checks.map((check) => key.call(check.slice(0, -1))));
+    if (replies.some((reply, at) => `${reply}` !== checks[at]!.at(-1))) return PART_CHANGED;
+    return { checks, commands: [...commands, ...expiring(key, expiry, facts)] };
+  });
 }
 
 /** Returns why JSON.SET refuses the text, or null. It pauses, so that the node serves others meanwhile. */

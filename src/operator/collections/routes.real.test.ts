@@ -142,3 +142,48 @@ test('a document is replaced only at its revision, and bad text changes nothing'
   const later = (await fetch(url)).headers.get('etag')!;
   expect(JSON.parse(later) - JSON.parse(revision)).toBe(1);
 });
+
+test('members of a document change only if all that is expected is there', async () => {
+  await client.call(['JSON.SET', 'j', '$', '{"a":"é","b":[1]}']);
+  const post = async (expected: unknown, changes: unknown) =>
+    (await ask('document?key=j&ttlMs=keep', { expected, changes })).status;
+  const [a, c] = [
+    { path: '$.a', text: '"é"' },
+    { path: '$["c"]', text: null },
+  ];
+  const changes = [
+    { ...a, text: null },
+    { ...c, text: '{ }' },
+  ];
+  expect(await post([{ ...a, text: '"e"' }], changes)).toBe(412);
+  expect(await post([], [changes[0], { ...c, text: '1e999' }])).toBe(400);
+  for (const bad of [7, [], [null], [{ path: '$', text: '1' }]])
+    expect(await post([], bad)).toBe(400);
+  expect(await post([], [{ path: '$.no.place', text: '1' }])).toBe(412);
+  expect(await post([a, c], changes)).toBe(200);
+  expect(await client.call(['JSON.GET', 'j'])).toBe('{"b":[1],"c":{}}');
+});
+
+test.each([
+  [
+    ['HSET', 'k', 'a', 'x'],
+    ['HINCRBY', 'k', 'z', 1],
+    ['b', 'y'],
+  ],
+  [['RPUSH', 'k', 'a'], ['RPUSH', 'k', 'z'], ['b']],
+  [['SADD', 'k', 'a'], ['EXPIRE', 'k', 1000], ['b']],
+  [['ZADD', 'k', '1e21', 'a'], ['ZINCRBY', 'k', 1, 'z'], ['b']],
+])('after %j, the element is edited while %j never pauses', async (first, busy, words) => {
+  await client.call(first);
+  const [element] = await walk('key=k');
+  let isWanted = true;
+  const writers = [1, 2, 3, 4].map(async () => {
+    while (isWanted) await client.call(busy);
+  });
+  const change = { ...element, op: 'replace', words: words.map((word) => btoa(word)) };
+  const { status } = await ask('elements?key=k', change);
+  isWanted = false;
+  await Promise.all(writers);
+  expect(status).toBe(200);
+  expect(namesOf(await walk('key=k')).filter((name) => name !== 'z')).toEqual(['b']);
+});

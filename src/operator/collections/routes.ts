@@ -5,7 +5,8 @@ import { type Answer, json, LOGIN_ENDED, MISSING, malformed, wrongType } from '.
 import { bytesParameter, decodeKey } from '../http/key-text.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import type { KeyExchange } from '../keys/keys.ts';
-import { applyChange, CHANGED } from './changes.ts';
+import { applyChange } from './changes.ts';
+import { CHANGED } from './parts.ts';
 import { elementOf, findAgain, isStart, readGroups, readPage } from './reading.ts';
 import { StoredKey } from './stored-key.ts';
 import {
@@ -19,7 +20,7 @@ import {
 const MIB = 1024 * 1024;
 const NAMES_LIMIT: BodyLimit = { bytesMax: MIB, code: 'MALFORMED', detail: 'send at most 1 MiB' };
 /** It has room for an element of 8 MiB in base64, and for its name. */
-const CHANGE_LIMIT: BodyLimit = {
+export const CHANGE_LIMIT: BodyLimit = {
   bytesMax: 12 * MIB,
   code: 'VALUE_TOO_LARGE',
   detail: 'an element has at most 8 MiB',
@@ -39,7 +40,7 @@ export async function describeKeys(exchange: KeyExchange, db: number): Promise<A
 }
 
 export async function elements(exchange: KeyExchange, db: number): Promise<Answer> {
-  const { request, search, query, connector } = exchange;
+  const { request, search, query, connector, caller } = exchange;
   const name = bytesParameter(search, 'key');
   if (name === null) return malformed('name a key with ?key=');
   const match = bytesParameter(search, 'match');
@@ -47,7 +48,7 @@ export async function elements(exchange: KeyExchange, db: number): Promise<Answe
   if (request.method !== 'POST') return await read(key, query, match);
   const body = await readJson(exchange, CHANGE_LIMIT);
   if ('status' in body) return body;
-  return await applyChange(key, body.sent as ElementChange, match);
+  return await applyChange(key, caller, body.sent as ElementChange, match);
 }
 
 async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | null) {
@@ -80,7 +81,7 @@ async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | 
   } satisfies ElementPage);
 }
 
-async function readJson(
+export async function readJson(
   { transfer, caller }: KeyExchange,
   limit: BodyLimit,
 ): Promise<{ sent: object } | Answer> {

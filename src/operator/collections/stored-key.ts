@@ -1,5 +1,5 @@
 /** One key of the store, as one user sees it. */
-import type { ApexClient, RawReply, Word } from '../../../clients/js/apex_kv.mjs';
+import type { ApexClient, RawReply, Script, Word } from '../../../clients/js/apex_kv.mjs';
 import { DATA_TYPES } from '../../core/apply/features.ts';
 import { encodeKey } from '../http/key-text.ts';
 import type { KeyFacts, KeyType } from './types.ts';
@@ -71,6 +71,10 @@ export class StoredKey {
 
   call(words: readonly Word[]): Promise<RawReply> {
     return this.#client.call(words, { db: this.#db, raw: true });
+  }
+
+  run(script: Script, args: readonly Word[]): Promise<RawReply> {
+    return this.#client.eval(script, [this.name], args, { db: this.#db, raw: true });
   }
 
   /** Null: the key no longer has `revision`. Throws the first error among the replies. */

@@ -65,6 +65,23 @@ export interface ElementPage extends KeyFacts {
   readonly groups: readonly ConsumerGroup[];
 }
 
+/** The most paths in each list of `MemberChanges`. */
+export const MEMBERS_MAX = 100;
+
+/** A value in a JSON document. */
+export interface Member {
+  /** A JSONPath of names and indexes below the root. */
+  readonly path: string;
+  /** Its compact text. Null: it is absent. */
+  readonly text: string | null;
+}
+
+/** The body of a POST to /api/v1/document. The changes apply only if the document has all that is expected. */
+export interface MemberChanges {
+  readonly expected: readonly Member[];
+  readonly changes: readonly Member[];
+}
+
 export interface Content {
   /** In base64. */
   readonly words: readonly string[];

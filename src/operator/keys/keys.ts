@@ -37,6 +37,7 @@ import type { LocalConnectors } from '../http/connectors.ts';
 import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
 import { type Exchange, READING, type Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
+import { explainDenial } from './denials.ts';
 import { scanType } from './typed-scan.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
 
@@ -48,6 +49,10 @@ export const VALUE_LIMIT: BodyLimit = {
   code: 'VALUE_TOO_LARGE',
   detail: 'a value has at most 8 MiB',
 };
+
+export const BAD_TTL = malformed(
+  'the parameter ttlMs is "keep", or a positive number of up to 15 digits',
+);
 
 const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
   [EXIT.NOT_FOUND, 404],
@@ -80,7 +85,11 @@ export class Keys {
       if (typeof db !== 'number') return db;
       const connector = this.#connectors.of(caller!);
       const isRead = READING.includes(exchange.request.method!);
-      return this.guarded(() => work({ ...exchange, connector, caller: caller! }, db), isRead);
+      const own = { ...exchange, connector, caller: caller! };
+      return this.guarded(
+        () => work(own, db).catch((error) => explainDenial(error, own, db)),
+        isRead,
+      );
     };
   }
 
@@ -177,7 +186,7 @@ async function change(
   const condition = conditionOf(request.headers);
   const expiry = expiryOf(query.get('ttlMs'));
   if (typeof condition === 'string') return malformed(condition);
-  if (expiry === null) return malformed('ttlMs is a positive integer or "keep"');
+  if (expiry === null) return BAD_TTL;
   const command: Command =
     request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
   const conditions = condition === null ? [] : [{ key, ...condition }];

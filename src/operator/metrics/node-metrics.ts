@@ -1,10 +1,11 @@
 /** Metrics from the node's tables: durations, batches, failures, members, subscribers, watches. */
 
 import { Distribution } from '../../base/histograms/distribution.ts';
+import { shareOf } from '../../core/capacity.ts';
 import { publishedMessages } from '../../core/engine/state.ts';
 import type { MemberState } from '../../core/swim/state.ts';
 import { FLUSH_ENTRIES_EDGES } from '../../core/wal/state.ts';
-import { capacityOf, shareOf } from '../../node/admin/capacity.ts';
+import { capacityOf } from '../../node/admin/capacity.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { MetricFacts } from '../facts.ts';
 import { each, fieldsOf, type Series } from './series.ts';

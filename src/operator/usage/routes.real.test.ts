@@ -72,11 +72,11 @@ test('ranges of hashes divide the keys without a gap or an overlap', async () =>
         store,
   );
   const range = async (from: number, to: number) =>
-    (await walk(stores, { db: 0, prefix: Buffer.from('app:'), from, to }))!;
+    (await walk(stores, { db: 0, prefix: Buffer.from('app:'), by: 'bytes', from, to }))!;
   const cuts = [0, 12_345, 2 ** 26, 1_000_000_007, 3_000_000_019, HASHES];
   const parts = await Promise.all(cuts.slice(1).map((to, at) => range(cuts[at]!, to)));
   expect(parts.filter(({ prefixes }) => prefixes.length > 0).length).toBeGreaterThan(2);
-  expect(addedUp(parts, 10).prefixes).toEqual((await range(0, HASHES)).prefixes);
+  expect(addedUp(parts, 10, 'bytes').prefixes).toEqual((await range(0, HASHES)).prefixes);
 });
 
 test('a user sees only what it may list', async () => {
@@ -94,7 +94,7 @@ test('a user sees only what it may list', async () => {
   expect((await ask(`peer/memory?groups=1&to=${HASHES}`)).status).toBe(403);
 });
 
-test.each(['cursor=-1', `cursor=${HASHES}`, 'db=16', `prefix=${'x'.repeat(201)}`])(
+test.each(['cursor=-1', `cursor=${HASHES}`, 'db=16', 'by=keys', `prefix=${'x'.repeat(201)}`])(
   'a wrong parameter is refused: %s',
   async (query) => expect((await ask(`memory?${query}`)).status).toBe(400),
 );

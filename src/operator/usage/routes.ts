@@ -58,7 +58,7 @@ export class UsageRoutes {
   async #page(exchange: Exchange, caller: Caller, connectors: LocalConnectors): Promise<Answer> {
     const start = scopeIn(exchange);
     if ('status' in start) return start;
-    const { db, prefix, from } = start;
+    const { db, prefix, by, from } = start;
     // The answer names keys. So the node first judges a listing of the same keys.
     await connectors.of(caller).client.scanPage(0n, { prefix, count: 1, db: db ?? 0, stale: true });
     const { name, rights } = caller.user;
@@ -79,7 +79,7 @@ export class UsageRoutes {
     // The table of pages counts the search indexes too.
     const otherBytes = hidden.reduce((sum, it) => sum + it.logicalBytes, 0 - searchOf(store).bytes);
     return json(200, {
-      ...addedUp(usages, ROWS_MAX),
+      ...addedUp(usages, ROWS_MAX, by),
       covered: to / HASHES,
       cursor: to === HASHES ? null : `${to}`,
       indexes: indexesAddedUp(usages.flatMap(({ indexes }) => indexes ?? [])),
@@ -116,7 +116,7 @@ export class UsageRoutes {
   async #walkAt(node: number, groups: readonly number[], scope: Scope): Promise<Usage | null> {
     const peer = this.#members.peers.find((member) => member.node === node);
     if (peer === undefined) return node === this.#node.config.id ? this.#walk(groups, scope) : null;
-    const query = queryOf({ db: scope.db, prefix: encodeKey(scope.prefix) }, `${scope.from}`);
+    const query = queryOf({ ...scope, prefix: encodeKey(scope.prefix) }, `${scope.from}`);
     const path = `${PEER_PATH}?${query}&to=${scope.to}&groups=${groups}`;
     const answer = await this.#members.get(peer, path, PEER_WITHIN_MS);
     return answer !== null && 'prefixes' in answer ? (answer as Usage) : null;
@@ -163,5 +163,7 @@ function scopeIn({ query, search }: Exchange): Omit<Scope, 'to'> | Answer {
   const cursor = query.get('cursor') ?? '0';
   const isCursor = /^\d{1,10}$/.test(cursor) && Number(cursor) < HASHES;
   if (!isCursor) return malformed('this is not a cursor');
-  return { db, prefix, from: Number(cursor) };
+  const by = query.get('by') ?? 'bytes';
+  if (by !== 'bytes' && by !== 'memoryBytes') return malformed('by is bytes or memoryBytes');
+  return { db, prefix, by, from: Number(cursor) };
 }

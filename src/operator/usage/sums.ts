@@ -1,6 +1,6 @@
 /** Adds up usages, and makes a tree of estimates from them. The dashboard and `kv memory` run it too. */
 import type { KeyType } from '../collections/types.ts';
-import { LARGEST_MAX, type LargeKey, type PrefixUsage, type Usage } from './types.ts';
+import { LARGEST_MAX, type LargeKey, type Measure, type PrefixUsage, type Usage } from './types.ts';
 
 /** A key with this share of a sample is taken for the only one of its size. */
 const OUTLIER_SHARE = 0.01;
@@ -16,6 +16,7 @@ export function plus(own: PrefixUsage, other: Omit<PrefixUsage, 'db' | 'prefix'>
     prefix: own.prefix,
     keys: own.keys + times * other.keys,
     bytes: own.bytes + times * other.bytes,
+    memoryBytes: own.memoryBytes + times * other.memoryBytes,
     lastingBytes: own.lastingBytes + times * other.lastingBytes,
     typeBytes,
   } satisfies PrefixUsage;
@@ -26,27 +27,41 @@ export const nothingIn = (db: number, prefix: string): PrefixUsage => ({
   prefix,
   keys: 0,
   bytes: 0,
+  memoryBytes: 0,
   lastingBytes: 0,
   typeBytes: {},
 });
 
+type Sized = Readonly<Record<Measure, number>>;
+
+export const largestFirst =
+  (by: Measure) =>
+  (left: Sized, right: Sized): number =>
+    right[by] - left[by];
+
+/** An older node does not say what is in memory, so all of its bytes count. */
+const withMemory = <Row extends Sized>(row: Row): Row => ({
+  ...row,
+  memoryBytes: row.memoryBytes ?? row.bytes,
+});
+
 /** The usages must be of different keys. It keeps the largest prefixes, and each database's first. */
-export function addedUp(usages: readonly Usage[], prefixesMax: number): Usage {
+export function addedUp(usages: readonly Usage[], prefixesMax: number, by: Measure): Usage {
   const rows = new Map<string, PrefixUsage>();
-  for (const row of usages.flatMap(({ prefixes }) => prefixes)) {
+  for (const row of usages.flatMap(({ prefixes }) => prefixes).map(withMemory)) {
     const name = `${row.db} ${row.prefix}`;
     const known = rows.get(name);
     rows.set(name, known === undefined ? row : plus(known, row));
   }
   const sorted = [...rows.values()].sort(
-    (left, right) => right.bytes - left.bytes || left.prefix.length - right.prefix.length,
+    (left, right) => right[by] - left[by] || left.prefix.length - right.prefix.length,
   );
   const databases = new Set<number>();
   const isFirst = ({ db }: PrefixUsage): boolean => databases.size < databases.add(db).size;
-  const keys = usages.flatMap(({ largest }) => largest);
+  const keys = usages.flatMap(({ largest }) => largest).map(withMemory);
   return {
     prefixes: sorted.filter((row, at) => isFirst(row) || at < prefixesMax),
-    largest: keys.sort((left, right) => right.bytes - left.bytes).slice(0, LARGEST_MAX),
+    largest: keys.sort(largestFirst(by)).slice(0, LARGEST_MAX),
   };
 }
 
@@ -56,25 +71,28 @@ export interface Branch extends PrefixUsage {
 }
 
 /** A tree for each database that has keys, largest first. `usage` has the share `covered` of the keys. */
-export function estimate(usage: Usage, covered: number): Branch[] {
+export function estimate(usage: Usage, covered: number, by: Measure): Branch[] {
   const roots = [...Map.groupBy(usage.prefixes, ({ db }) => db).values()];
-  const sampled = roots.reduce((sum, [root]) => sum + root!.bytes, 0);
-  const outliers = usage.largest.filter(({ bytes }) => bytes > OUTLIER_SHARE * sampled);
+  const sampled = roots.reduce((sum, [root]) => sum + root![by], 0);
+  const outliers = usage.largest.filter((key) => key[by] > OUTLIER_SHARE * sampled);
   const scaled = (row: PrefixUsage): Branch => {
     const own = outliers.filter(({ db, key }) => db === row.db && key.startsWith(row.prefix));
     const usual = own.reduce((sum, key) => plus(sum, figuresOf(key), -1), row);
     // A prefix may have got its counter only after such a key.
-    const all = plus(row, usual.bytes < 0 ? row : usual, 1 / covered - 1);
+    const all = plus(
+      row,
+      Math.min(usual.bytes, usual.memoryBytes) < 0 ? row : usual,
+      1 / covered - 1,
+    );
     return { ...rounded(all), children: [] };
   };
-  return roots.map((rows) => treeOf(rows.map(scaled))).sort(bySize);
+  return roots.map((rows) => treeOf(rows.map(scaled), by)).sort(largestFirst(by));
 }
 
-const bySize = (left: PrefixUsage, right: PrefixUsage): number => right.bytes - left.bytes;
-
-const figuresOf = ({ bytes, type, isLasting }: LargeKey) => ({
+const figuresOf = ({ bytes, memoryBytes, type, isLasting }: LargeKey) => ({
   keys: 1,
   bytes,
+  memoryBytes,
   lastingBytes: isLasting ? bytes : 0,
   typeBytes: { [type]: bytes },
 });
@@ -85,13 +103,14 @@ function rounded(row: PrefixUsage): PrefixUsage {
     ...row,
     keys: Math.round(row.keys),
     bytes: Math.round(row.bytes),
+    memoryBytes: Math.round(row.memoryBytes),
     lastingBytes: Math.round(row.lastingBytes),
     typeBytes: Object.fromEntries(types),
   };
 }
 
 /** A prefix whose keys all share a longer one gives way to that: `app:` to `app:prod:`. */
-function treeOf(rows: Branch[]): Branch {
+function treeOf(rows: Branch[], by: Measure): Branch {
   const [root, ...others] = rows.sort((left, right) => (left.prefix < right.prefix ? -1 : 1));
   const path = [root!];
   for (const row of others) {
@@ -104,7 +123,7 @@ function treeOf(rows: Branch[]): Branch {
     path.at(-1)!.children.push(row);
     path.push(row);
   }
-  for (const { children } of rows) children.sort(bySize);
+  for (const { children } of rows) children.sort(largestFirst(by));
   return root!;
 }
 

@@ -9,13 +9,13 @@ type Key = readonly [name: string, bytes: number];
 
 /** `bytes` is what the key counts in all. */
 function tallyOf(keys: readonly Key[], prefix = ''): Tally {
-  const tally = new Tally(0, encodeUtf8(prefix));
+  const tally = new Tally(0, encodeUtf8(prefix), 'bytes');
   const record = newRecordView();
   for (const [name, bytes] of keys) {
     record.bytes = encodeUtf8(name);
     record.keyBytes = record.bytes.length;
     record.valueBytes = bytes - record.keyBytes - 64;
-    tally.add(record, 6);
+    if (tally.wants(record)) tally.add(record, 6, bytes);
   }
   return tally;
 }

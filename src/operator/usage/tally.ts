@@ -21,9 +21,11 @@ import { NO_DEADLINE, type RecordView } from '../../core/engine/table/record.ts'
 import { logicalBytesOf } from '../../core/engine/table/table.ts';
 import type { KeyType } from '../collections/types.ts';
 import { encodeKey } from '../http/key-text.ts';
+import { largestFirst } from './sums.ts';
 import {
   LARGEST_MAX,
   type LargeKey,
+  type Measure,
   NAME_BYTES_MAX,
   type PrefixUsage,
   type Usage,
@@ -48,6 +50,7 @@ interface Counter {
   children: number;
   keys: number;
   bytes: number;
+  memoryBytes: number;
   lastingBytes: number;
   readonly typeBytes: number[];
 }
@@ -58,12 +61,14 @@ const newCounter = (parent: Counter | null, prefix: Uint8Array): Counter => ({
   children: 0,
   keys: 0,
   bytes: 0,
+  memoryBytes: 0,
   lastingBytes: 0,
   typeBytes: TYPE_NAMES.map(() => 0),
 });
 
 export class Tally {
   readonly #db: number;
+  readonly #by: Measure;
   readonly #root: Counter;
   /** By a hash of the prefix, parents first. Of two prefixes with one hash, the second has none. */
   readonly #counters = new Map<number, Counter>();
@@ -71,9 +76,10 @@ export class Tally {
   #bytes = 0;
   #unheldBytes = 0;
 
-  /** It ignores the keys without `prefix`. */
-  constructor(db: number, prefix: Uint8Array) {
+  /** The rules count bytes by the measure `by`. */
+  constructor(db: number, prefix: Uint8Array, by: Measure) {
     this.#db = db;
+    this.#by = by;
     this.#root = newCounter(null, prefix);
   }
 
@@ -81,25 +87,39 @@ export class Tally {
     return this.#counters.size;
   }
 
-  add(record: RecordView, featureLevel: number): void {
+  /** Whether the key has the prefix. Only such a key may be added. */
+  wants(record: RecordView): boolean {
     const { prefix } = this.#root;
-    if (record.keyBytes < prefix.length || !continues(record, prefix, 0)) return;
+    return record.keyBytes >= prefix.length && continues(record, prefix, 0);
+  }
+
+  add(record: RecordView, featureLevel: number, memoryBytes: number): void {
     const bytes = logicalBytesOf(record, featureLevel);
+    const weight = this.#by === 'bytes' ? bytes : memoryBytes;
     const type = record.isTyped ? record.bytes[record.valueAt]! : TYPE.STRING;
     const isLasting = lasts(record);
-    this.#bytes += bytes;
-    const counter = this.#counterOf(record, bytes);
+    this.#bytes += weight;
+    const counter = this.#counterOf(record, weight);
     counter.keys++;
     counter.bytes += bytes;
+    counter.memoryBytes += memoryBytes;
     counter.typeBytes[type]! += bytes;
     if (isLasting) counter.lastingBytes += bytes;
     const largest = this.#largest;
-    if (largest.length === LARGEST_MAX && bytes <= largest[LARGEST_MAX - 1]!.bytes) return;
+    if (largest.length === LARGEST_MAX && weight <= largest[LARGEST_MAX - 1]![this.#by]) return;
     const { keyAt, keyBytes } = record;
     const key = encodeKey(record.bytes.subarray(keyAt, keyAt + Math.min(keyBytes, NAME_BYTES_MAX)));
     const isCut = keyBytes > NAME_BYTES_MAX;
-    largest.push({ db: this.#db, key, isCut, type: TYPE_NAMES[type]!, bytes, isLasting });
-    largest.sort((left, right) => right.bytes - left.bytes).splice(LARGEST_MAX);
+    largest.push({
+      db: this.#db,
+      key,
+      isCut,
+      type: TYPE_NAMES[type]!,
+      bytes,
+      memoryBytes,
+      isLasting,
+    });
+    largest.sort(largestFirst(this.#by)).splice(LARGEST_MAX);
   }
 
   /** Call it once, after the last key. */
@@ -107,7 +127,7 @@ export class Tally {
     const counters = [...this.#counters.values()];
     for (let at = counters.length - 1; at >= 0; at--) addToParent(counters[at]!);
     // The sort is stable, so a parent stays before a child of the same size.
-    const kept = counters.sort((left, right) => right.bytes - left.bytes).slice(0, ROWS_MAX);
+    const kept = counters.sort(largestFirst(this.#by)).slice(0, ROWS_MAX);
     const rows = this.#root.keys === 0 ? [] : [this.#root, ...kept];
     return { prefixes: rows.map((counter) => this.#rowOf(counter)), largest: this.#largest };
   }
@@ -148,10 +168,10 @@ export class Tally {
     return true;
   }
 
-  #rowOf({ prefix, keys, bytes, lastingBytes, typeBytes }: Counter): PrefixUsage {
+  #rowOf({ parent, children, prefix, typeBytes, ...figures }: Counter): PrefixUsage {
     const types = TYPE_NAMES.map((name, at) => [name, typeBytes[at]!] as const);
     const used = Object.fromEntries(types.filter(([, own]) => own > 0));
-    return { db: this.#db, prefix: encodeKey(prefix), keys, bytes, lastingBytes, typeBytes: used };
+    return { db: this.#db, prefix: encodeKey(prefix), ...figures, typeBytes: used };
   }
 }
 
@@ -168,9 +188,10 @@ function lasts({ deadline, isTyped, bytes, valueAt }: RecordView): boolean {
   return hasFields && endOfHash(bytes, valueAt) === NO_DEADLINE;
 }
 
-function addToParent({ parent, keys, bytes, lastingBytes, typeBytes }: Counter): void {
+function addToParent({ parent, keys, bytes, memoryBytes, lastingBytes, typeBytes }: Counter): void {
   parent!.keys += keys;
   parent!.bytes += bytes;
+  parent!.memoryBytes += memoryBytes;
   parent!.lastingBytes += lastingBytes;
   for (let at = 0; at < typeBytes.length; at++) parent!.typeBytes[at]! += typeBytes[at]!;
 }

@@ -10,6 +10,9 @@ export const MEMORY_PATH = '/api/v1/memory';
 export const NAME_BYTES_MAX = 200;
 export const LARGEST_MAX = 20;
 
+/** What a list is ranked by. The parameter `by` names it, and the default is `bytes`. */
+export type Measure = 'bytes' | 'memoryBytes';
+
 /** All keys with a prefix, also those of its longer prefixes. Bytes are what the quota counts. */
 export interface PrefixUsage {
   readonly db: number;
@@ -17,6 +20,8 @@ export interface PrefixUsage {
   readonly prefix: string;
   readonly keys: number;
   readonly bytes: number;
+  /** What they take in the memory of the node that has counted them. Values on disk are left out. */
+  readonly memoryBytes: number;
   /** Of the keys without expiry. */
   readonly lastingBytes: number;
   readonly typeBytes: Readonly<Partial<Record<KeyType, number>>>;
@@ -29,6 +34,7 @@ export interface LargeKey {
   readonly isCut: boolean;
   readonly type: KeyType;
   readonly bytes: number;
+  readonly memoryBytes: number;
   readonly isLasting: boolean;
 }
 

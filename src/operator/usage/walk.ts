@@ -12,9 +12,10 @@ import { HEAD_ONLY, newRecordView, readRecord } from '../../core/engine/table/re
 import { shardOf } from '../../core/engine/table/shard.ts';
 import type { Table } from '../../core/engine/table/table.ts';
 import { DATABASES } from '../../core/types.ts';
+import { Resident } from './resident.ts';
 import { addedUp } from './sums.ts';
 import { ROWS_MAX, Tally } from './tally.ts';
-import type { Usage } from './types.ts';
+import type { Measure, Usage } from './types.ts';
 
 /** Ranges are of the upper halves of hashes, which end here. */
 export const HASHES = 2 ** 32;
@@ -26,6 +27,7 @@ export interface Scope {
   /** Null: all. */
   readonly db: number | null;
   readonly prefix: Uint8Array;
+  readonly by: Measure;
   readonly from: number;
   readonly to: number;
 }
@@ -33,25 +35,25 @@ export interface Scope {
 /** Each function gives the store of one group as it is now. Null: one of them has gone. */
 export async function walk(
   stores: readonly (() => StoreState | null)[],
-  { db: only, prefix, from, to }: Scope,
+  { db: only, prefix, by, from, to }: Scope,
 ): Promise<Usage | null> {
   const parts: Usage[] = [];
   let [slices, keys] = [0, SLICE_KEYS.MIN as number];
   for (let db = only ?? 0; db <= (only ?? DATABASES - 1); db++) {
-    const tally = new Tally(db, prefix);
+    const tally = new Tally(db, prefix, by);
     for (const storeNow of stores) {
       for (let next = from; next < to;) {
         const store = storeNow();
         if (store === null) return null;
         const table = store.tables.find(({ database }) => database === db);
         if (table === undefined || table.keys === 0) break;
-        next = visit(table, tally, { from: next, to, keys });
+        next = visit(table, new Resident(store.pages), tally, { from: next, to, keys });
         keys = await pause(++slices);
       }
     }
     parts.push(tally.addUp());
   }
-  return addedUp(parts, ROWS_MAX);
+  return addedUp(parts, ROWS_MAX, by);
 }
 
 /** Returns the keys of the next slice. */
@@ -64,10 +66,16 @@ async function pause(slices: number): Promise<number> {
 }
 
 /** Returns the hash to go on from. A shard's slots are in the order of their hashes (shard.ts). */
-function visit(table: Table, tally: Tally, slice: { from: number; to: number; keys: number }) {
+function visit(
+  table: Table,
+  resident: Resident,
+  tally: Tally,
+  slice: { from: number; to: number; keys: number },
+) {
   const { slab, shards } = table;
   const record = newRecordView();
-  let { from, keys } = slice;
+  let { from } = slice;
+  let others = 0;
   for (; from < slice.to; from = (shardOf(from) + 1) * SHARD_HASHES) {
     const shard = shards[shardOf(from)]!;
     const { slots } = shard;
@@ -78,9 +86,10 @@ function visit(table: Table, tally: Tally, slice: { from: number; to: number; ke
       if (address === 0 || high < from) continue;
       if (high >= slice.to) return slice.to;
       // Keys with equal halves stay in one slice.
-      if (keys-- <= 0 && high !== last) return high;
+      if (others + resident.records >= slice.keys && high !== last) return high;
       readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
-      tally.add(record, table.level);
+      if (tally.wants(record)) tally.add(record, table.level, resident.bytesOf(address, record));
+      else others++;
       last = high;
     }
   }

@@ -2,9 +2,10 @@
 
 import { type Fields, fieldsIn } from '../../base/json.ts';
 import { RIGHT } from '../../core/access/categories.ts';
-import { EVERY_DATABASE } from '../../core/access/rights.ts';
+import { ACCESS, EVERY_DATABASE, type Grant } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
+import { mayRun } from '../../core/protocol/resp/table.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import { CHANGE_HEADER, denial } from '../http/access.ts';
 import { type Answer, DONE, json, malformed, refusal } from '../http/answer.ts';
@@ -95,11 +96,21 @@ async function objectIn(transfer: Transfer): Promise<Fields> {
   return ('status' in body ? null : fieldsIn(`${body}`)) ?? {};
 }
 
-function describe({ name, rights }: User): Pick<Me, 'user' | 'isAdmin' | 'readable'> {
-  const readable = rights.readable.map(({ name: text, isPrefix, database }) => ({
+/** A user who may run none of these can change no key in the dashboard. */
+const CHANGING = ['set', 'del', 'hset', 'rpush', 'sadd', 'zadd', 'xadd', 'json.set', 'pexpire'];
+
+function describe({ name, rights }: User): Omit<Me, 'proof' | 'hasUsers'> {
+  const viewOf = ({ name: text, isPrefix, database }: Grant) => ({
     name: encodeKey(latin1Bytes(text)),
     isPrefix,
     db: database === EVERY_DATABASE ? null : database,
-  }));
-  return { user: name, isAdmin: rights.has(RIGHT.ADMIN), readable };
+  });
+  const grants = CHANGING.some((command) => mayRun(rights, command)) ? rights.keys : [];
+  return {
+    user: name,
+    isAdmin: rights.has(RIGHT.ADMIN),
+    readable: rights.readable.map(viewOf),
+    writable: grants.filter(({ access }) => (access & ACCESS.WRITE) !== 0).map(viewOf),
+    changesSettings: mayRun(rights, 'config|set'),
+  };
 }

@@ -74,6 +74,9 @@ export interface Me {
   readonly proof: 'none' | 'token' | 'password' | 'certificate';
   readonly isAdmin: boolean;
   readonly readable: readonly Readable[];
+  /** Older nodes leave these two out. */
+  readonly writable?: readonly Readable[];
+  readonly changesSettings?: boolean;
   /** False: the cluster has only the user `default`, unchanged. */
   readonly hasUsers: boolean;
 }

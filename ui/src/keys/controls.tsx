@@ -1,7 +1,7 @@
 /** The controls that the editors of strings and of collections share. */
 
 import { useRef, useState } from 'preact/hooks';
-import { duration } from '../format.ts';
+import { count, duration } from '../format.ts';
 import { Select } from '../parts/basics.tsx';
 import { ClusterName } from '../parts/cluster-name.tsx';
 import type { Bytes, Ttl } from './store.ts';
@@ -13,27 +13,33 @@ const UNITS = [
   [86_400_000, 'Expires in days'],
 ] as const;
 
+const TTL_YEARS_MAX = 1000;
+const TTL_MS_MAX = TTL_YEARS_MAX * 365.25 * 86_400_000;
+
 interface ExpiryProps {
   /** The stored one, by the browser's clock. */
   readonly expiresAt: number | null;
   readonly ttl: Ttl;
-  readonly onChange: (ttl: Ttl) => void;
+  /** Null: it cannot change. */
+  readonly onChange: ((ttl: Ttl) => void) | null;
 }
 
-/** An amount that is not positive gives NaN, which cannot be saved. */
+/** An amount that is out of range gives NaN, which cannot be saved. */
 export function Expiry({ expiresAt, ttl, onChange }: ExpiryProps) {
   const [unit, setUnit] = useState(1000);
-  const [amount, setAmount] = useState(typeof ttl === 'number' ? `${ttl / 1000}` : '60');
+  const [amount, setAmount] = useState(typeof ttl === 'number' && ttl > 0 ? `${ttl / 1000}` : '60');
   const set = (nextUnit: number, nextAmount: string): void => {
     setUnit(nextUnit);
     setAmount(nextAmount);
-    onChange(Number(nextAmount) > 0 ? Math.ceil(Number(nextAmount) * nextUnit) : Number.NaN);
+    const ms = Math.ceil(Number(nextAmount) * nextUnit);
+    onChange?.(ms > 0 && ms <= TTL_MS_MAX ? ms : Number.NaN);
   };
   const left = (expiresAt ?? 0) - Date.now();
   const kept =
     expiresAt === null
       ? []
       : [['keep', left > 0 ? `Expires in ${duration(left)}` : 'Has expired'] as const];
+  if (onChange === null) return <small>{kept[0]?.[1] ?? 'Never expires'}</small>;
   return (
     <div class="toolbar">
       <Select<Ttl>
@@ -53,6 +59,11 @@ export function Expiry({ expiresAt, ttl, onChange }: ExpiryProps) {
           value={amount}
           onInput={({ currentTarget }) => set(unit, currentTarget.value)}
         />
+      )}
+      {Number.isNaN(ttl) && (
+        <small role="alert">
+          Enter a time above 0, and of at most {count(TTL_YEARS_MAX)} years.
+        </small>
       )}
     </div>
   );

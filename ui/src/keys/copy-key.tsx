@@ -7,8 +7,14 @@ import { Dialog } from '../parts/dialog.tsx';
 import { replaceQuery } from '../route.ts';
 import { plainKey, shownKey, typedKey } from './names.ts';
 import { copy, type Place } from './store.ts';
+import { hasEdits, moveEdits } from './unsaved.ts';
+import { useWritable } from './writable.ts';
 
 const WORDS = { rename: 'Rename', copy: 'Copy' } as const;
+const UNSAVED = {
+  rename: 'Your unsaved edit stays open under the new name.',
+  copy: 'Your unsaved edit is not copied. It stays with this key.',
+};
 
 interface CopyProps {
   readonly place: Place;
@@ -17,13 +23,17 @@ interface CopyProps {
 
 export function CopyButtons(props: CopyProps) {
   const [op, setOp] = useState<keyof typeof WORDS | null>(null);
+  const { hasAny, hasKey } = useWritable(props.place.db);
+  const isOffered = { rename: hasKey(props.place.key), copy: hasAny };
   return (
     <>
-      {(['rename', 'copy'] as const).map((each) => (
-        <button key={each} type="button" onClick={() => setOp(each)}>
-          {WORDS[each]}
-        </button>
-      ))}
+      {(['rename', 'copy'] as const)
+        .filter((each) => isOffered[each])
+        .map((each) => (
+          <button key={each} type="button" onClick={() => setOp(each)}>
+            {WORDS[each]}
+          </button>
+        ))}
       {op !== null && <NameForm {...props} op={op} onClose={() => setOp(null)} />}
     </>
   );
@@ -41,7 +51,10 @@ function NameForm(props: CopyProps & { op: keyof typeof WORDS; onClose: () => vo
     setBusy(true);
     try {
       await copy(op, place, to);
-      if (op === 'rename') onChange(place.key, false);
+      if (op === 'rename') {
+        moveEdits(place, { ...place, key: to });
+        onChange(place.key, false);
+      }
       onChange(to, true);
       replaceQuery({ key: to });
     } catch (failure) {
@@ -65,6 +78,7 @@ function NameForm(props: CopyProps & { op: keyof typeof WORDS; onClose: () => vo
         />
         <p class="hint">
           It takes the stored value and its expiry along, and replaces no other key.
+          {hasEdits(place) && ` ${UNSAVED[op]}`}
         </p>
         {error !== null && <Failure error={error} />}
         <div class="toolbar">

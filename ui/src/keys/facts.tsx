@@ -50,7 +50,7 @@ export function Facts({ facts }: { facts: KeyFacts | null | undefined }) {
       <small class={`type ${kindOf(type).colour}`} title={kindOf(type).title}>
         {type === 'ReJSON-RL' ? 'json' : type === 'MBbloom--' ? 'bloom' : type}
       </small>
-      <small title={sizeText(facts)}>
+      <small title={sizeText(facts) + (type === 'ReJSON-RL' ? ' of the quota' : '')}>
         {kindOf(type).one === 'byte' ? size(facts.size) : compact(facts.size)}
       </small>
       <small title={left === null ? 'Never expires' : `Expires in ${left}`}>

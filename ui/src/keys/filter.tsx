@@ -5,28 +5,30 @@ import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../api.ts';
 import { duration } from '../format.ts';
 import { Empty, Failure } from '../parts/basics.tsx';
-import { replaceQuery } from '../route.ts';
 import { kindOf, sizeText } from './collections/kinds.ts';
-import { DeleteButton } from './controls.tsx';
-import { shownKey } from './names.ts';
-import { describe, type Place, removeUnchanged } from './store.ts';
+import { DeleteKey } from './delete-key.tsx';
+import type { KeyViewProps } from './key-view.ts';
+import { describe } from './store.ts';
+import { useFollowing } from './use-following.ts';
 
-export function Filter(props: { place: Place; onChange: (key: string, exists: boolean) => void }) {
-  const { place, onChange } = props;
+export function Filter({ place, version, isWritable, onChange, onOtherType }: KeyViewProps) {
   const [state, setState] = useState<{ facts: KeyFacts | null } | ErrorBody | null>(null);
-  const fail = (error: unknown): void => setState(errorBodyOf(error));
-  useEffect(() => {
-    describe(place.db, [place.key]).then(([facts = null]) => setState({ facts }), fail);
-  }, []);
+  const fetchKey = async (): Promise<() => void> => {
+    const [facts = null] = await describe(place.db, [place.key]);
+    const isOther = facts !== null && facts.type !== 'MBbloom--';
+    return () => (isOther ? onOtherType(facts.type) : setState({ facts }));
+  };
+  const load = () =>
+    fetchKey().then(
+      (show) => show(),
+      (error) => setState(errorBodyOf(error)),
+    );
+  useEffect(() => void load(), []);
+  useFollowing(version, fetchKey);
   if (state === null) return <Empty title="Reading…" />;
   if ('code' in state) return <Failure error={state} />;
   const { facts } = state;
   if (facts === null) return <Empty title="The key was deleted or has expired" />;
-  const erase = () =>
-    removeUnchanged(place, facts.revision).then(() => {
-      onChange(place.key, false);
-      replaceQuery({ key: null });
-    }, fail);
   return (
     <>
       <small role="status">
@@ -37,9 +39,11 @@ export function Filter(props: { place: Place; onChange: (key: string, exists: bo
         A filter cannot list its items. In the console, <code>BF.EXISTS</code> tests one, and{' '}
         <code>BF.INFO</code> shows the capacity.
       </p>
-      <div class="toolbar actions">
-        <DeleteButton what="key" name={shownKey(place.key)} onDelete={erase} />
-      </div>
+      {isWritable && (
+        <div class="toolbar actions">
+          <DeleteKey place={place} revision={facts.revision} onChange={onChange} onKept={load} />
+        </div>
+      )}
     </>
   );
 }

@@ -19,7 +19,8 @@ export function withValue(json: string, node: JsonNode, text: string): string {
   return json.slice(0, startOf(node)) + jsonWords(text).join('') + json.slice(end);
 }
 
-function stepOf({ name }: JsonNode): string {
+/** Returns the step of a JSONPath that leads to the value with this name. */
+export function stepOf({ name }: Pick<JsonNode, 'name'>): string {
   if (name === '$') return name;
   return /^"[A-Za-z_]\w*"$/.test(name) ? `.${name.slice(1, -1)}` : `[${name}]`;
 }

@@ -29,7 +29,10 @@ export function useLiveListing(
     rescan();
   };
   const listener: Listener = {
-    started: refresh,
+    started() {
+      refresh();
+      setVersion((old) => old + 1);
+    },
     changed(events) {
       const flush = events.findLastIndex(({ kind }) => kind === 'flush');
       if (flush >= 0) refresh();
@@ -40,9 +43,8 @@ export function useLiveListing(
         }
         return { scope: scope ?? '', keys };
       });
-      const isInUse = document.activeElement?.closest('.editor') != null;
       const isHit = flush >= 0 || events.some(({ key }) => key === openKey);
-      if (isHit && !isInUse && openKey !== null) setVersion((old) => old + 1);
+      if (isHit) setVersion((old) => old + 1);
     },
   };
   const isSeen = seen.scope === scope;

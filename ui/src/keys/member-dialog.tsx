@@ -40,7 +40,7 @@ export function MemberDialog({ name, text, onApply, onCancel }: MemberProps) {
         </Notice>
       )}
       <div class="toolbar">
-        <small class="grow">Save the document afterwards.</small>
+        <small class="grow">Choose Save afterwards.</small>
         <button type="button" onClick={onCancel}>
           Cancel
         </button>

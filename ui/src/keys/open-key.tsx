@@ -16,6 +16,7 @@ import { Filter } from './filter.tsx';
 import { Lease } from './lease.tsx';
 import { plainKey, shownKey, typedKey } from './names.ts';
 import { forgetNewKey } from './unsaved.ts';
+import { useWritable } from './writable.ts';
 
 const TYPES = (['string', ...COLLECTION_TYPES, 'ReJSON-RL'] as const).map(
   (type) => [type, KINDS[type].title] as const,
@@ -26,15 +27,20 @@ interface OpenKeyProps {
   /** Null: a new key, which the user names. */
   readonly name: string | null;
   readonly prefix: string;
+  readonly version: number;
   readonly onChange: (key: string, exists: boolean) => void;
 }
 
-export function OpenKey({ db, name, prefix, onChange }: OpenKeyProps) {
+export function OpenKey({ db, name, prefix, version, onChange }: OpenKeyProps) {
   const [typed, setTyped] = useState(plainKey(prefix));
   // A stored key counts as a string until reading it shows another type.
   const [type, setType] = useState<KeyFacts['type']>('string');
   const place = { db, key: name ?? typedKey(typed) };
   const canSave = name !== null || typed !== '';
+  const writable = useWritable(db);
+  // The node judges a new key's name when it is saved.
+  const isWritable = name === null || writable.hasKey(name);
+  const shared = { place, version, isWritable, onChange, onOtherType: setType };
   const nameField = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => nameField.current?.focus(), [name]);
   return (
@@ -62,24 +68,22 @@ export function OpenKey({ db, name, prefix, onChange }: OpenKeyProps) {
         </a>
       </div>
       {type === 'lease' && <Lease place={place} />}
-      {type === 'MBbloom--' && <Filter place={place} onChange={onChange} />}
-      {name !== null && isCollection(type) && (
-        <Collection place={place} onChange={onChange} onString={() => setType('string')} />
-      )}
+      {type === 'MBbloom--' && <Filter {...shared} />}
+      {name !== null && isCollection(type) && <Collection {...shared} />}
       {(type === 'string' || type === 'ReJSON-RL') && (
         <Editor
           key={type}
+          {...shared}
           place={{ ...place, isDocument: type !== 'string' }}
           isNew={name === null}
           canSave={canSave}
-          onChange={onChange}
-          onOtherType={setType}
         />
       )}
       {name === null && isCollection(type) && (
         <ElementForm
           key={type}
           place={place}
+          isWritable
           subject={{ kind: 'key', type, canSave }}
           onSaved={() => {
             forgetNewKey(db);

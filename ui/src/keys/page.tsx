@@ -16,6 +16,7 @@ import { canonicalKey, patternOf, plainKey, prefixOf, shownKey, typedKey } from 
 import { OpenKey } from './open-key.tsx';
 import { listablePrefix, ReadableKeys, useReadable } from './readable.tsx';
 import { Tree } from './tree.tsx';
+import { useWritable } from './writable.ts';
 
 /** Together with the tree's rows, at most 200 are in the document. */
 const LIST_ROWS = 100;
@@ -30,6 +31,7 @@ const TYPE_OPTIONS: readonly (readonly [type: string | null, title: string])[] =
 export function KeysPage({ view, query }: PageProps) {
   const db = Math.max(0, Math.min(DATABASES - 1, Number(query.get('db')) | 0));
   const readable = useReadable(db);
+  const writable = useWritable(db);
   const pattern = query.get('match') ? canonicalKey(query.get('match')!) : null;
   const asked = query.get('prefix') ?? readable?.find(({ isPrefix }) => isPrefix)?.name ?? '';
   const prefix = pattern === null ? listablePrefix(asked, readable) : prefixOf(pattern);
@@ -63,6 +65,7 @@ export function KeysPage({ view, query }: PageProps) {
   };
   /** It stays as it was when the user asked. */
   const [deleting, setDeleting] = useState<{ db: number; pattern: string } | null>(null);
+  const startDeleting = (): void => setDeleting({ db, pattern: pattern ?? patternOf(prefix) });
   const closeDeleting = (hasDeleted: boolean): void => {
     setDeleting(null);
     if (!hasDeleted) return;
@@ -95,9 +98,11 @@ export function KeysPage({ view, query }: PageProps) {
         <button type="button" aria-pressed={isLive} onClick={toggleLive}>
           Live
         </button>
-        <a class="button primary" href={linkWith({ key: null, new: '' })}>
-          New key
-        </a>
+        {writable.hasAny && (
+          <a class="button primary" href={linkWith({ key: null, new: '' })}>
+            New key
+          </a>
+        )}
       </form>
       {readable !== null && (
         <ReadableKeys
@@ -116,15 +121,16 @@ export function KeysPage({ view, query }: PageProps) {
           total={total}
           current={key}
           onMore={more}
-          onDelete={() => setDeleting({ db, pattern: pattern ?? patternOf(prefix) })}
+          onDelete={writable.hasPrefix(prefix) ? startDeleting : null}
         />
         {isEditing && (
           <section class="card editor" aria-label="Value">
             <OpenKey
-              key={JSON.stringify([db, key, version])}
+              key={JSON.stringify([db, key])}
               db={db}
               name={key}
               prefix={prefix}
+              version={version}
               onChange={note}
             />
           </section>
@@ -139,7 +145,8 @@ function List(props: {
   total: number;
   current: string | null;
   onMore: () => void;
-  onDelete: () => void;
+  /** Null: the user may not delete these keys. */
+  onDelete: (() => void) | null;
 }) {
   const { listing, total, current, onMore, onDelete } = props;
   const { prefix, pattern, keys, cursor, visited, indexed, isBusy, error } = listing;
@@ -191,7 +198,7 @@ function List(props: {
         </div>
       )}
       {/* The deletion ignores types, so it would remove keys that the filter hides. */}
-      {keys.length > 0 && (pattern ?? prefix) !== '' && listing.type === null && (
+      {keys.length > 0 && (pattern ?? prefix) !== '' && listing.type === null && onDelete && (
         <div class="toolbar partial">
           <button type="button" class="risky" onClick={onDelete}>
             Delete all that match…

@@ -1,5 +1,9 @@
 /** The page's calls to the store. Keys are percent-encoded throughout. */
-import type { Descriptions } from '../../../src/operator/collections/types.ts';
+import type {
+  Descriptions,
+  ElementChange,
+  MemberChanges,
+} from '../../../src/operator/collections/types.ts';
 import type { Branches, KeyPage, RangeView } from '../../../src/operator/keys/types.ts';
 import { ApiError, call, callJson } from '../api.ts';
 import { canonicalKey } from './names.ts';
@@ -48,18 +52,22 @@ export async function read(place: Place): Promise<Entry> {
 /** A number of milliseconds, the key's present expiry, or none. */
 export type Ttl = number | 'keep' | null;
 
-/** Returns the key as it is stored, or null if it no longer has the revision of `base`. */
+const queryOf = (ttl: Ttl) => (ttl === null ? {} : { ttlMs: `${ttl}` });
+
+/**
+ * Returns the key as it is stored, or null if it no longer has the revision of `base`.
+ * With the revision `*`, which only a string may have, it is enough that the key exists.
+ */
 export async function write(
   place: Place,
-  base: Entry,
+  base: { readonly revision: number | '*'; readonly expiresAt: number | null },
   value: Bytes,
   ttl: Ttl,
 ): Promise<Entry | null> {
-  const query = ttl === null ? {} : { ttlMs: `${ttl}` };
   const request = {
     method: 'PUT',
-    headers: { 'if-match': `"${base.revision}"` },
-    query,
+    headers: { 'if-match': `${base.revision}` },
+    query: queryOf(ttl),
     body: value,
   } as const;
   const answer = await callJson<{ revision: number }>(pathOf(place), request).catch(
@@ -72,24 +80,30 @@ export async function write(
   return { value, revision: answer.revision, expiresAt };
 }
 
-/** False if the key no longer has `revision`. */
-export function remove(place: Place, revision: number): Promise<boolean> {
-  const request = { method: 'DELETE', headers: { 'if-match': `"${revision}"` } } as const;
-  return call(pathOf({ ...place, isDocument: false }), request).then(
-    () => true,
-    unless('CONDITION_FAILED', false),
-  );
+/** Returns the document as it is stored, or null if it lacks something that is expected. */
+export function writeMembers(
+  place: Place,
+  members: MemberChanges,
+  ttl: Ttl,
+): Promise<Entry | null> {
+  const request = { method: 'POST', query: queryOf(ttl), body: JSON.stringify(members) } as const;
+  return call(pathOf(place), request).then(() => read(place), unless('CONDITION_FAILED', null));
 }
 
-/** Throws if the key no longer has `revision`. */
-export async function removeUnchanged(place: Place, revision: number): Promise<void> {
-  if (await remove(place, revision)) return;
-  throw new ApiError({
-    code: 'CONDITION_FAILED',
-    detail: 'the key has changed since it was loaded, so it was not deleted',
-    remedy:
-      'Reload it, and delete it again. `DEL` in the console deletes a key that keeps changing.',
-  });
+/** Changes only the expiry. Returns the key as it is stored, or null if it is gone. */
+export async function expire(place: Place, ttl: Ttl): Promise<Entry | null> {
+  if (ttl === 'keep') return await read(place);
+  const body = JSON.stringify({ op: 'expire', ttlMs: ttl } satisfies ElementChange);
+  const sent = call(`elements?key=${place.key}&db=${place.db}`, { method: 'POST', body });
+  return await sent.then(() => read(place), unless('NOT_FOUND', null));
+}
+
+/** Returns whether the key is gone. It stays if it has another revision than `revision`, unless that is null. */
+export async function remove({ db, key }: Place, revision: number | null): Promise<boolean> {
+  const headers = { 'if-match': `${revision ?? '*'}` };
+  const sent = call(pathOf({ db, key }), { method: 'DELETE', headers });
+  const isDeleted = await sent.then(() => true, unless('CONDITION_FAILED', false));
+  return isDeleted || (await describe(db, [key]))[0] === null;
 }
 
 export function copy(op: 'rename' | 'copy', { db, key }: Place, to: string): Promise<unknown> {

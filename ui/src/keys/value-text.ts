@@ -33,6 +33,13 @@ const decode = (bytes: Uint8Array): string =>
 export const previewOf = (bytes: Uint8Array): string =>
   visible(decode(bytes.subarray(0, PREVIEW_BYTES)));
 
+/** Returns the length of the start that both have. */
+export function equalLength(left: Uint8Array, right: Uint8Array): number {
+  let length = 0;
+  while (length < left.length && left[length] === right[length]) length++;
+  return length;
+}
+
 /** Null if a text area would not return these very bytes, or would hide some of them. */
 export function editableText(bytes: Uint8Array): string | null {
   if (bytes.length > EDITED_BYTES_MAX || !isUtf8(bytes)) return null;
@@ -49,7 +56,7 @@ function jsonTextOf(bytes: Uint8Array): string | null {
 
 /** Null: not JSON. Parsing a large text would freeze the page, so only the cluster checks such a one. */
 export const documentTextOf = (bytes: Uint8Array): string | null =>
-  bytes.length > EDITED_BYTES_MAX ? decode(bytes) : jsonTextOf(bytes);
+  bytes.length > EDITED_BYTES_MAX && isUtf8(bytes) ? decode(bytes) : jsonTextOf(bytes);
 
 /** Null: not JSON, or large. */
 export function jsonTokens(bytes: Uint8Array): JsonToken[] | null {

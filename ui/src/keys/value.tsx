@@ -85,7 +85,13 @@ function Text({ value, onEdit, isDocument }: ValueProps) {
     const plain = editableText(value);
     return isDocument && plain !== null ? indented(plain) : plain;
   }, [value]);
-  if (onEdit === null) return <Preview title="Value as text" value={value} />;
+  if (onEdit === null) {
+    return (
+      <Scroll title="Value as text" class="value">
+        {text === null ? <Excerpt value={value} /> : <pre>{text}</pre>}
+      </Scroll>
+    );
+  }
   const edit = (next: string): void => {
     const bytes = new TextEncoder().encode(next);
     setTyped({ value: bytes, text: next });
@@ -105,7 +111,9 @@ function Text({ value, onEdit, isDocument }: ValueProps) {
   const reason = value.length > EDITED_BYTES_MAX ? 'is too large' : 'is not plain text';
   return (
     <>
-      <Preview title="Value as text" value={value} />
+      <Scroll title="Value as text" class="value">
+        <Excerpt value={value} />
+      </Scroll>
       <small>
         This value {reason}, so it is read-only here. To change it,{' '}
         {isDocument && 'edit its members in Tree, or '}upload a file.
@@ -114,12 +122,13 @@ function Text({ value, onEdit, isDocument }: ValueProps) {
   );
 }
 
-export function Preview({ title, value }: { title: string; value: Bytes }) {
+/** Shows the start of a value of any size. */
+export function Excerpt({ value }: { value: Bytes }) {
   return (
-    <Scroll title={title} class="value">
+    <>
       <pre>{previewOf(value)}</pre>
       {value.length > PREVIEW_BYTES && <small>and {size(value.length - PREVIEW_BYTES)} more</small>}
-    </Scroll>
+    </>
   );
 }
 

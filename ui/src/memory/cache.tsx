@@ -1,6 +1,8 @@
 /** The settings of eviction, and how well the cache works. */
 
-import { fillText } from '../../../src/operator/health/fill-texts.ts';
+import { shareOf } from '../../../src/core/capacity.ts';
+import { FILL_WARNING, fillText } from '../../../src/operator/health/fill-texts.ts';
+import { firstLimitOf } from '../../../src/operator/status/capacity-texts.ts';
 import type {
   ClusterView,
   EvictionStatus,
@@ -32,20 +34,23 @@ function countsOf({ nodes, groups }: ClusterView, before: ClusterView | null) {
 }
 
 /** The most that the whole cluster stores. */
-export const limitOf = ({ quota, groups, eviction }: SettingsStatus): number =>
+const limitOf = ({ quota, groups, eviction }: SettingsStatus): number =>
   Math.min(eviction?.maxmemory || Number.POSITIVE_INFINITY, quota * groups);
 
 export const storedBytes = ({ placement }: ClusterView): number =>
   sum(placement?.groups.map(({ bytes }) => bytes) ?? []);
 
-/** How close the fullest group is to refusing writes. */
+/** How close the cluster is to refusing writes, by the limit that comes first. */
 export function Fill({ view }: { view: ClusterView }) {
-  const fills = view.nodes.flatMap(({ figures }) => figures?.fill ?? []);
-  if (fills.length === 0) return <>{NONE}</>;
-  const fill = Math.max(...fills);
+  const limit = firstLimitOf(view);
+  if (limit === null) return <>{NONE}</>;
+  const fill = shareOf(limit);
   return (
     <>
-      {fillText(fill)} <progress aria-label="Fill" value={fill} max={1} />
+      <span>
+        {limit.name} {fillText(fill)} full
+      </span>{' '}
+      <progress class={fill > FILL_WARNING ? 'high' : ''} aria-label="Fill" value={fill} max={1} />
     </>
   );
 }
@@ -87,7 +92,7 @@ export function Cache({ view }: { view: ClusterView }) {
           </dd>
         </dl>
         <dl class="facts">
-          <dt>Used</dt>
+          <dt>Limit used</dt>
           <dd class="meter">
             {percentText(used, limit)} <progress aria-label="Limit used" value={used} max={limit} />
           </dd>
@@ -112,10 +117,10 @@ export function Cache({ view }: { view: ClusterView }) {
         </dl>
       </div>
       <p class="hint">
-        The fill leaves out what can be evicted or compacted, and writes fail at 100 %. The counts
-        start with the nodes. <code>kv config set</code> changes <code>cache-size</code>, and{' '}
-        <code>maxmemory</code> and its <code>-policy</code>, <code>-prefixes</code> and{' '}
-        <code>-databases</code>.
+        The fill is that of the first limit. It leaves out what can be evicted or compacted, and
+        writes fail at 100 %. The counts start with the nodes. <code>kv config set</code> changes{' '}
+        <code>cache-size</code>, and <code>maxmemory</code> and its <code>-policy</code>,{' '}
+        <code>-prefixes</code> and <code>-databases</code>.
       </p>
     </Card>
   );

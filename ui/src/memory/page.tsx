@@ -2,7 +2,8 @@
 
 import { DATABASES } from '../../../src/core/types.ts';
 import { typesOf } from '../../../src/operator/usage/sums.ts';
-import { percentText, type Survey } from '../../../src/operator/usage/survey.ts';
+import { measureOf, percentText, type Survey } from '../../../src/operator/usage/survey.ts';
+import type { Measure } from '../../../src/operator/usage/types.ts';
 import type { Me } from '../../../src/operator/users/types.ts';
 import { clock, compact, count, size } from '../format.ts';
 import { kindOf, typeName } from '../keys/collections/kinds.ts';
@@ -10,8 +11,8 @@ import { branchesOf, canonicalKey, shownKey } from '../keys/names.ts';
 import { ReadableKeys, useReadable } from '../keys/readable.tsx';
 import { me } from '../login.ts';
 import type { PageProps } from '../page-props.ts';
-import { Card, Empty, Failure, Legend, Select, Tile } from '../parts/basics.tsx';
-import { linkTo, linkWith } from '../route.ts';
+import { Card, Empty, Failure, Legend, Segments, Select, Tile } from '../parts/basics.tsx';
+import { linkWith } from '../route.ts';
 import { useShared } from '../shared-value.ts';
 import { Cache, storedBytes } from './cache.tsx';
 import { NodeCapacity } from './capacity.tsx';
@@ -26,13 +27,19 @@ const DATABASE_OPTIONS = [
   ...Array.from({ length: DATABASES }, (_, db) => [db, `Database ${db}`] as const),
 ];
 
+const MEASURES: readonly (readonly [Measure, string])[] = [
+  ['memoryBytes', 'By memory'],
+  ['bytes', 'By size'],
+];
+
 /** By default: the first prefix that the user may read, which for most is all keys everywhere. */
 function scopeOf(query: URLSearchParams, { readable }: Me) {
   const prefixes = readable.filter(({ isPrefix }) => isPrefix);
   const first = prefixes.find(({ db }) => db === null) ?? prefixes[0];
   const asked = query.get('db');
   const db = asked ? Math.max(0, Math.min(DATABASES - 1, Number(asked) | 0)) : (first?.db ?? null);
-  return { db, prefix: canonicalKey(query.get('prefix') ?? first?.name ?? '') };
+  const by = MEASURES.find(([measure]) => measure === query.get('by'))?.[0] ?? null;
+  return { db, by, prefix: canonicalKey(query.get('prefix') ?? first?.name ?? '') };
 }
 
 export function MemoryPage({ view, query }: PageProps) {
@@ -40,15 +47,21 @@ export function MemoryPage({ view, query }: PageProps) {
   const scope = who === null || who === 'nobody' ? null : scopeOf(query, who);
   const { db = null, prefix = '' } = scope ?? {};
   const readable = useReadable(db ?? 0)?.filter(({ isPrefix }) => isPrefix);
-  const reading = useSurvey(scope);
+  const reading = useSurvey(scope, measureOf(view));
   const { survey, error } = reading;
   const choose = (next: number | null): void => {
-    location.hash = linkTo('memory', { db: next === null ? null : `${next}`, prefix });
+    location.hash = linkWith({ db: next === null ? null : `${next}`, prefix });
   };
   return (
     <>
       <div class="toolbar">
         <Select label="Database" value={db} options={DATABASE_OPTIONS} onChange={choose} />
+        <Segments
+          label="Ranking"
+          value={survey?.by ?? scope?.by ?? measureOf(view)}
+          options={MEASURES}
+          onChange={(by) => location.assign(linkWith({ by }))}
+        />
         <Path prefix={prefix} />
         <Progress reading={reading} />
       </div>
@@ -107,7 +120,7 @@ function Progress({ reading }: { reading: ReturnType<typeof useSurvey> }) {
 }
 
 function Findings({ survey, stored }: { survey: Survey; stored: number }) {
-  const { covered, total, trees, largest, indexes, otherBytes } = survey;
+  const { covered, by, total, trees, largest, indexes, otherBytes } = survey;
   const ofIndexes = indexes.bytes > 0 ? ` Search indexes take ${size(indexes.bytes)}.` : '';
   const others = `etcd's keys, scripts and the cluster's own records take ${size(otherBytes)}.${ofIndexes}`;
   if (trees.length === 0) {
@@ -127,7 +140,7 @@ function Findings({ survey, stored }: { survey: Survey; stored: number }) {
     <>
       <div class="tiles">
         <Tile title="Size" value={about + size(total.bytes)}>
-          of {size(stored)} in the whole store
+          of {size(stored)} in the store, and {size(total.memoryBytes)} in memory
         </Tile>
         <Tile title="Keys" value={covered === 1 ? count(total.keys) : about + compact(total.keys)}>
           {size(total.bytes / total.keys)} on average
@@ -135,11 +148,17 @@ function Findings({ survey, stored }: { survey: Survey; stored: number }) {
         <Tile title="Without expiry" value={percentText(total.lastingBytes, total.bytes)}>
           {size(total.lastingBytes)} stay until deleted
         </Tile>
-        <Tile title="Largest key" value={size(largest[0]!.bytes)}>
+        <Tile
+          title={by === 'bytes' ? 'Largest key' : 'Largest key in memory'}
+          value={size(largest[0]![by])}
+        >
           {covered === 1 ? `a ${typeName(largest[0]!.type)}` : 'in the sample'}
         </Tile>
       </div>
-      <Card title="By prefix and type" aside={<small>Choose a prefix to look inside</small>}>
+      <Card
+        title={`${by === 'bytes' ? 'Size' : 'Memory'} by prefix and type`}
+        aside={<small>Choose a prefix to look inside</small>}
+      >
         <Treemap survey={survey} />
         <Legend items={types} />
         {otherBytes > 0 && <p class="hint">Beside these, {others}</p>}

@@ -1,6 +1,7 @@
 /** The prefixes and the largest keys, as `kv memory` lists them. */
 import { typesOf } from '../../../src/operator/usage/sums.ts';
 import { percentText, rowsOf, type Survey } from '../../../src/operator/usage/survey.ts';
+import type { Measure } from '../../../src/operator/usage/types.ts';
 import { compact, size } from '../format.ts';
 import { kindOf, typeName } from '../keys/collections/kinds.ts';
 import { KeyLink } from '../keys/key-link.tsx';
@@ -9,12 +10,20 @@ import { Card, Head, Scroll } from '../parts/basics.tsx';
 import { linkTo } from '../route.ts';
 import { colourOf, zoomLink } from './treemap.tsx';
 
-export function Prefixes({ survey: { trees, total } }: { survey: Survey }) {
+const TITLES = { bytes: 'Size', memoryBytes: 'In memory' };
+
+/** The measure of the ranking comes first, so that a phone shows it without scrolling. */
+const measuresBy = (by: Measure): Measure[] => [by, by === 'bytes' ? 'memoryBytes' : 'bytes'];
+
+export function Prefixes({ survey: { by, trees, total } }: { survey: Survey }) {
+  const measures = measuresBy(by);
   return (
     <Card title="Prefixes">
       <Scroll title="Table of prefixes" class="long">
         <table class="figures named">
-          <Head columns={['Prefix', 'Size', 'Share', 'Keys', 'No expiry', 'Types']} />
+          <Head
+            columns={['Prefix', ...measures.map((it) => TITLES[it]), 'Keys', 'No expiry', 'Types']}
+          />
           <tbody>
             {rowsOf(trees).map(([branch, depth]) => {
               const { db, prefix, bytes } = branch;
@@ -31,8 +40,12 @@ export function Prefixes({ survey: { trees, total } }: { survey: Survey }) {
                       {name}
                     </a>
                   </th>
-                  <td>{size(bytes)}</td>
-                  <td>{percentText(bytes, total.bytes)}</td>
+                  {measures.map((it) => (
+                    <td key={it}>
+                      {size(branch[it])}{' '}
+                      <small class="share">{percentText(branch[it], total[it])}</small>
+                    </td>
+                  ))}
                   <td>
                     <a href={linkTo('keys', { db: `${db}`, prefix })} title="List these keys">
                       {compact(branch.keys)}
@@ -56,19 +69,19 @@ export function Prefixes({ survey: { trees, total } }: { survey: Survey }) {
   );
 }
 
-export function LargestKeys({ survey: { largest, covered } }: { survey: Survey }) {
+export function LargestKeys({ survey: { by, largest, covered } }: { survey: Survey }) {
   return (
     <Card title="Largest keys" aside={covered < 1 && <small>of those that were read</small>}>
       <Scroll title="Table of the largest keys" class="long">
         <table class="figures named">
-          <Head columns={['Key', 'Size', 'Type', 'Expires']} />
+          <Head columns={['Key', TITLES[by], 'Type', 'Expires']} />
           <tbody>
             {largest.map((key, at) => (
               <tr key={at}>
                 <th scope="row" class="mono">
                   <KeyLink to={key} />
                 </th>
-                <td>{size(key.bytes)}</td>
+                <td>{size(key[by])}</td>
                 <td>{kindOf(key.type).title}</td>
                 <td>{key.isLasting ? 'no' : 'yes'}</td>
               </tr>

@@ -1,13 +1,13 @@
-/** Prefixes as nested rectangles: the area is their memory, and the colours are their types. */
+/** Prefixes as nested rectangles: the area is their size or their memory, and the colours are their types. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { KeyType } from '../../../src/operator/collections/types.ts';
-import { type Branch, plus, typesOf } from '../../../src/operator/usage/sums.ts';
+import { type Branch, largestFirst, plus, typesOf } from '../../../src/operator/usage/sums.ts';
 import { percentText, type Survey } from '../../../src/operator/usage/survey.ts';
-import type { PrefixUsage } from '../../../src/operator/usage/types.ts';
+import type { Measure, PrefixUsage } from '../../../src/operator/usage/types.ts';
 import { plural, size } from '../format.ts';
 import { kindOf } from '../keys/collections/kinds.ts';
 import { shownKey } from '../keys/names.ts';
-import { linkTo } from '../route.ts';
+import { linkWith } from '../route.ts';
 import { type Rectangle, squarify } from './layout.ts';
 
 /** In pixels. A smaller rectangle does not show its longer prefixes, or its name. */
@@ -18,8 +18,7 @@ const LABEL = { WIDTH_MIN: 44, HEIGHT_MIN: 24, TWO_LINES: 44 } as const;
 export const colourOf = (type: KeyType): string =>
   ({ string: 'series-1', lease: 'series-6' })[type as string] ?? kindOf(type).colour;
 
-export const zoomLink = ({ db, prefix }: PrefixUsage): string =>
-  linkTo('memory', { db: `${db}`, prefix });
+export const zoomLink = ({ db, prefix }: PrefixUsage): string => linkWith({ db: `${db}`, prefix });
 
 interface Part {
   readonly branch: Branch;
@@ -34,7 +33,7 @@ interface Cell extends Part {
 }
 
 /** The longer prefixes, and the keys that have none of them. */
-function partsOf({ branch, link }: Omit<Part, 'name'>): Part[] {
+function partsOf({ branch, link }: Omit<Part, 'name'>, by: Measure): Part[] {
   const { children, prefix } = branch;
   const rest = children.reduce<PrefixUsage>((left, child) => plus(left, child, -1), branch);
   const parts = children.map((child): Part => {
@@ -46,12 +45,12 @@ function partsOf({ branch, link }: Omit<Part, 'name'>): Part[] {
   });
   const name = children.length === 0 ? 'all keys here' : 'other keys';
   // Rounding leaves a few bytes.
-  if (rest.bytes > children.length) parts.push({ branch: { ...rest, children: [] }, name, link });
-  return parts.sort((left, right) => right.branch.bytes - left.branch.bytes);
+  if (rest[by] > children.length) parts.push({ branch: { ...rest, children: [] }, name, link });
+  return parts.sort((left, right) => largestFirst(by)(left.branch, right.branch));
 }
 
-function cellsOf(parts: readonly Part[], whole: Rectangle): Cell[] {
-  const sizes = parts.map(({ branch }) => branch.bytes);
+function cellsOf(parts: readonly Part[], whole: Rectangle, by: Measure): Cell[] {
+  const sizes = parts.map(({ branch }) => branch[by]);
   return squarify(sizes, whole).flatMap((space, at) => {
     const part = parts[at]!;
     const { x, y, width, height } = space;
@@ -64,12 +63,12 @@ function cellsOf(parts: readonly Part[], whole: Rectangle): Cell[] {
       width: width - 2 * FRAME.EDGE,
       height: height - FRAME.HEAD - FRAME.EDGE,
     };
-    return [{ ...part, space, isFrame }, ...cellsOf(partsOf(part), inside)];
+    return [{ ...part, space, isFrame }, ...cellsOf(partsOf(part, by), inside, by)];
   });
 }
 
 /** The table beside it has the same figures and links, for keyboards and screen readers. */
-export function Treemap({ survey: { trees, total } }: { survey: Survey }) {
+export function Treemap({ survey: { by, trees, total } }: { survey: Survey }) {
   const box = useRef<HTMLDivElement>(null);
   const [whole, setWhole] = useState<Rectangle | null>(null);
   useLayoutEffect(() => {
@@ -82,20 +81,22 @@ export function Treemap({ survey: { trees, total } }: { survey: Survey }) {
   }, []);
   const parts =
     trees.length === 1
-      ? partsOf({ branch: trees[0]!, link: null })
+      ? partsOf({ branch: trees[0]!, link: null }, by)
       : trees.map((branch) => ({ branch, name: `database ${branch.db}`, link: zoomLink(branch) }));
   return (
     <div ref={box} class="treemap" aria-hidden="true">
       {whole !== null &&
-        cellsOf(parts, whole).map((cell, at) => <Box key={at} cell={cell} bytes={total.bytes} />)}
+        cellsOf(parts, whole, by).map((cell, at) => (
+          <Box key={at} cell={cell} by={by} bytes={total[by]} />
+        ))}
     </div>
   );
 }
 
-function Box({ cell, bytes }: { cell: Cell; bytes: number }) {
+function Box({ cell, by, bytes }: { cell: Cell; by: Measure; bytes: number }) {
   const { branch, name, link, space, isFrame } = cell;
   const { x: left, y: top, width, height } = space;
-  const figures = `${size(branch.bytes)} · ${percentText(branch.bytes, bytes)}`;
+  const figures = `${size(branch[by])} · ${percentText(branch[by], bytes)}`;
   const lasting = percentText(branch.lastingBytes, branch.bytes);
   return (
     <a

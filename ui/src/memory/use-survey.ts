@@ -2,6 +2,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { queryOf, type Survey, surveys } from '../../../src/operator/usage/survey.ts';
+import type { Measure } from '../../../src/operator/usage/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { untilVisible } from '../live.ts';
 
@@ -18,12 +19,20 @@ interface Reading {
   stopAt: number;
 }
 
-/** `scope` null: it is not known yet. */
-export function useSurvey(scope: { readonly db: number | null; readonly prefix: string } | null) {
+interface Scope {
+  readonly db: number | null;
+  readonly prefix: string;
+  /** Null: the user has chosen none. */
+  readonly by: Measure | null;
+}
+
+/** `scope` is null while it is not known. A reading keeps the `usual` measure that it has started with. */
+export function useSurvey(scope: Scope | null, usual: Measure) {
   const [restarts, setRestarts] = useState(0);
   const [, setChanges] = useState(0);
   const reading = useMemo((): Reading => {
-    const pages = surveys((cursor) => callJson(`memory?${queryOf(scope!, cursor)}`));
+    const by = scope?.by ?? usual;
+    const pages = surveys((cursor) => callJson(`memory?${queryOf({ ...scope!, by }, cursor)}`), by);
     return { pages, survey: null, error: null, time: 0, isRunning: false, stopAt: 0 };
   }, [JSON.stringify(scope), restarts]);
   const render = (): void => setChanges((count) => count + 1);

@@ -14,7 +14,7 @@ import {
   plural,
   size,
 } from '../format.ts';
-import { Fill, limitOf } from '../memory/cache.tsx';
+import { Fill } from '../memory/cache.tsx';
 import type { PageProps } from '../page-props.ts';
 import { Card, Head, Notice, Prose, Scroll, Tile } from '../parts/basics.tsx';
 import { Graph, type GraphNode, linkOf, pairsOf } from '../parts/graph.tsx';
@@ -115,7 +115,6 @@ function Tiles({ view, timeline }: Omit<PageProps, 'query'>) {
   const recent = merged(latenciesOf(last), REQUESTS);
   const median = quantile(recent, 0.5, edgesMicros);
   const clients = figures.reduce((sum, { connections }) => sum + connections, 0);
-  const quota = settings === null ? null : limitOf(settings);
   return (
     <div class="tiles">
       <Tile title={`Requests a second, ${RECENT}`} value={compact(rate(last, REQUESTS))}>
@@ -131,11 +130,7 @@ function Tiles({ view, timeline }: Omit<PageProps, 'query'>) {
         {settings !== null && `writes are ${settings.durability}`}
       </Tile>
       <Tile title="Data" value={own ? size(own.bytes) : NONE}>
-        {own && quota !== null && (
-          <>
-            of {size(quota)}, fill <Fill view={view} />
-          </>
-        )}
+        {own && <Fill view={view} />}
       </Tile>
     </div>
   );
@@ -286,6 +281,7 @@ function NodeRow({ node, view }: { node: NodeView; view: ClusterView }) {
   const { kind, title } = graphNode(node, view);
   const place = placeOf(view, node.node);
   const { figures } = node;
+  const limitBytes = figures?.capacity?.memoryLimitBytes;
   return (
     <tr>
       <th scope="row">{node.node}</th>
@@ -298,7 +294,10 @@ function NodeRow({ node, view }: { node: NodeView; view: ClusterView }) {
       <td>{count(isSplit(view) ? (place?.leads.length ?? null) : node.term)}</td>
       <td>{count(node.lag)}</td>
       <td>{count(figures?.connections ?? null)}</td>
-      <td>{figures ? size(figures.memoryBytes) : NONE}</td>
+      <td>
+        {figures ? size(figures.memoryBytes) : NONE}
+        {limitBytes ? <small> of {size(limitBytes)}</small> : null}
+      </td>
       <td>{figures ? size(figures.diskFreeBytes) : NONE}</td>
       <td>{figures ? duration(figures.uptimeMs) : NONE}</td>
       <td>{figures?.version ?? NONE}</td>

@@ -11,8 +11,10 @@ import {
 import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { call, errorBodyOf } from '../api.ts';
 import { capital, visible } from '../format.ts';
+import { me } from '../login.ts';
 import { Card, Failure, Notice, Select } from '../parts/basics.tsx';
 import { Dialog } from '../parts/dialog.tsx';
+import { useShared } from '../shared-value.ts';
 import { useAnswer } from '../use-answer.ts';
 
 const REFRESH_MS = 2000;
@@ -20,6 +22,9 @@ const REFRESH_MS = 2000;
 export function SettingsPage() {
   const { body, error, reload } = useAnswer<SettingValues>('config', REFRESH_MS);
   const [edited, setEdited] = useState<Assignment | null>(null);
+  const who = useShared(me);
+  const mayChange = who !== 'nobody' && who?.changesSettings !== false;
+  const note = mayChange ? 'A change needs no restart' : 'A change needs the right admin';
   if (body === null) return error && <Failure error={error} />;
   const sorted = assignmentsIn(body).sort(([left], [right]) => (left.name < right.name ? -1 : 1));
   const close = (): void => {
@@ -29,10 +34,10 @@ export function SettingsPage() {
   return (
     <>
       {error !== null && <Failure error={error} />}
-      <Card title="Settings of the cluster" aside={<small>A change needs no restart</small>}>
+      <Card title="Settings of the cluster" aside={<small>{note}</small>}>
         <ul class="settings">
           {sorted.map((it) => (
-            <Row key={it[0].key} assignment={it} onEdit={() => setEdited(it)} />
+            <Row key={it[0].key} assignment={it} onEdit={mayChange ? () => setEdited(it) : null} />
           ))}
         </ul>
       </Card>
@@ -46,7 +51,8 @@ function Row({
   onEdit,
 }: {
   assignment: Assignment;
-  onEdit: () => void;
+  /** Null: the user may not change settings. */
+  onEdit: (() => void) | null;
 }) {
   const { key, name, summary, isFixed } = setting;
   const usual = defaultOf(setting);
@@ -62,7 +68,7 @@ function Row({
         <span class={text === usualText ? 'mono' : 'mono changed'}>{visible(text!)}</span>
         {text !== usualText && <small>default: {usualText}</small>}
       </div>
-      {lock === null ? (
+      {lock === null && onEdit !== null ? (
         <button type="button" aria-label={`Change ${name}`} onClick={onEdit}>
           Change
         </button>

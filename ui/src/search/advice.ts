@@ -39,9 +39,8 @@ export function withAdvice(
 
 function adviceOn(detail: string, query: string, attributes: readonly SearchAttribute[]) {
   if (isAboutBuild(detail)) return 'The query runs by itself when the build is complete.';
-  if (detail.startsWith('Syntax error')) {
-    return 'Close each bracket and quote, and put a backslash before punctuation in a name or a tag, as in `{new\\-in}`. The examples above show a condition for each attribute.';
-  }
+  const offset = /^Syntax error at offset (\d+)/.exec(detail)?.[1];
+  if (offset !== undefined) return adviceOnSyntax(query, Number(offset), attributes);
   if (detail.startsWith('Unknown field')) {
     return `This index has ${attributes.map((each) => `\`${fieldOf(each)}\``).join(', ')}.`;
   }
@@ -51,7 +50,30 @@ function adviceOn(detail: string, query: string, attributes: readonly SearchAttr
     return 'This page sends no parameters or vectors. Use FT.SEARCH with PARAMS in the console.';
   }
   if (attribute === undefined) return null;
-  const afterField = query.split(`${fieldOf(attribute)}:`)[1] ?? '';
-  const word = /^[\s{[(]*([\p{L}\p{N}_]+)/u.exec(afterField)?.[1] ?? null;
+  return adviceOnType(attribute, query.split(`${fieldOf(attribute)}:`)[1] ?? '');
+}
+
+/** `condition` is the query from the attribute's colon on. */
+function adviceOnType(attribute: SearchAttribute, condition: string): string {
+  const word = /^[\s{[(]*([\p{L}\p{N}_]+)/u.exec(condition)?.[1] ?? null;
   return `That attribute has the type ${attribute.type}. Write \`${exampleOf(attribute, word)}\`.`;
+}
+
+/** `offset` counts bytes. */
+function adviceOnSyntax(query: string, offset: number, attributes: readonly SearchAttribute[]) {
+  // In a range, `(` excludes a bound and is never closed.
+  const marks = query.replace(/\\./gs, '').replace(/"[^"]*"|\[[^\]]*\]|\{[^}]*\}/g, '');
+  if (/["[{]/.test(marks) || marks.split('(').length > marks.split(')').length) {
+    return 'Close each bracket and quote.';
+  }
+  const before = new TextDecoder().decode(new TextEncoder().encode(query).subarray(0, offset + 1));
+  const [, at, name] = [...before.matchAll(/(@?)((?:\\.|[\w\P{ASCII}])+):/gu)].at(-1) ?? [];
+  const attribute = attributes.find((each) => fieldOf(each) === `@${name}`);
+  if (at === '' && attribute !== undefined) {
+    return `Put \`@\` before the name of an attribute. ${adviceOnType(attribute, query.slice(before.lastIndexOf(':') + 1))}`;
+  }
+  if (attribute?.type === 'NUMERIC' || attribute?.type === 'GEO') {
+    return `A condition on this attribute takes numbers, as in \`${exampleOf(attribute)}\`.`;
+  }
+  return 'Put `@` before the name of an attribute, and a backslash before punctuation in a word or a tag, as in `{new\\-in}`. The examples above show a condition for each attribute.';
 }

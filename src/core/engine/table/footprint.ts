@@ -14,7 +14,7 @@ import { UNIT_BYTES } from './blocks.ts';
 import type { Table } from './table.ts';
 
 /** A slot has 8 bytes, and a table is about two thirds full. */
-const LOADED_KEY_BYTES = 12;
+export const LOADED_KEY_BYTES = 12;
 
 export interface StoreFootprint {
   readonly keys: number;

@@ -52,7 +52,6 @@ export const JSON_COPIES: WholeType = {
   group: 'json',
   level: SINCE.json,
   payloadId: TEXT_ID,
-  sizeCommand: ['JSON.DEBUG', 'MEMORY'],
   moduleName: 'ReJSON',
   bytesOf: (document) => viewOf(textOf(document)),
   restore,

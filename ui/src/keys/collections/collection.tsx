@@ -5,10 +5,12 @@ import type { ErrorBody } from '../../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../../api.ts';
 import { count } from '../../format.ts';
 import { Empty, Failure, Segments, Turn } from '../../parts/basics.tsx';
-import { replaceQuery } from '../../route.ts';
-import { DeleteButton, Expiry } from '../controls.tsx';
-import { shownKey } from '../names.ts';
-import { type Place, removeUnchanged, type Ttl } from '../store.ts';
+import { Expiry } from '../controls.tsx';
+import { DeleteKey } from '../delete-key.tsx';
+import type { KeyViewProps } from '../key-view.ts';
+import type { Ttl } from '../store.ts';
+import { slotOf, unsavedEdits } from '../unsaved.ts';
+import { useFollowing } from '../use-following.ts';
 import { readPage, readWhole, type Start, send } from './calls.ts';
 import { ElementForm, type Subject, unsavedSubject } from './form.tsx';
 import { KINDS, sizeText } from './kinds.ts';
@@ -16,12 +18,8 @@ import { ElementTable, GroupTable } from './tables.tsx';
 
 const FIRST: Start = { from: null, match: null };
 
-interface CollectionProps {
-  readonly place: Place;
-  readonly onChange: (key: string, exists: boolean) => void;
-  /** The key holds no collection any more. */
-  readonly onString: () => void;
-}
+/** The expiry that the user has chosen for a key. */
+const unsavedTtl = unsavedEdits<Ttl>();
 
 interface Shown {
   readonly page: ElementPage;
@@ -30,7 +28,8 @@ interface Shown {
   readonly trail: readonly Start[];
 }
 
-function usePages({ place, onChange, onString }: CollectionProps) {
+/** While `isEditing` an element, Live does not change the page. */
+function usePages({ place, version, onChange, onOtherType }: KeyViewProps, isEditing: boolean) {
   const [shown, setShown] = useState<Shown | null>(null);
   const [error, setError] = useState<ErrorBody | null>(null);
   const [isBusy, setBusy] = useState(false);
@@ -41,18 +40,24 @@ function usePages({ place, onChange, onString }: CollectionProps) {
     await work().catch((failure) => setError(errorBodyOf(failure)));
     setBusy(false);
   };
-  const load = async (trail: readonly Start[]): Promise<void> => {
-    latest.current = trail;
+  /** Reads a page, and returns a function that shows it, unless the user has turned to another. */
+  const fetchPage = async (trail: readonly Start[]): Promise<() => void> => {
     try {
       const page = await readPage(place, trail.at(-1)!);
-      if (latest.current !== trail) return;
-      setShown({ page, expiresAt: page.ttlMs && Date.now() + page.ttlMs, trail });
+      const expiresAt = page.ttlMs && Date.now() + page.ttlMs;
+      return () => latest.current === trail && setShown({ page, expiresAt, trail });
     } catch (failure) {
       const { code } = errorBodyOf(failure);
       if (code !== 'NOT_FOUND' && code !== 'WRONG_TYPE') throw failure;
-      onChange(place.key, code === 'WRONG_TYPE');
-      onString();
+      return () => {
+        onChange(place.key, code === 'WRONG_TYPE');
+        onOtherType('string');
+      };
     }
+  };
+  const load = async (trail: readonly Start[]): Promise<void> => {
+    latest.current = trail;
+    (await fetchPage(trail))();
   };
   const go = (trail: readonly Start[]) => attempt(() => load(trail));
   /** Runs a change, and shows its outcome here and in the list of keys. */
@@ -63,16 +68,17 @@ function usePages({ place, onChange, onString }: CollectionProps) {
       await load(shown?.trail ?? [FIRST]);
     });
   useEffect(() => void go([FIRST]), []);
+  useFollowing(version, isEditing || isBusy ? null : () => fetchPage(latest.current));
   return { shown, error, isBusy, attempt, go, change };
 }
 
 type Pages = ReturnType<typeof usePages>;
 
-export function Collection(props: CollectionProps) {
-  const { place, onChange } = props;
-  const pages = usePages(props);
-  const { shown, error, isBusy, attempt, change } = pages;
+export function Collection(props: KeyViewProps) {
+  const { place, isWritable, onChange } = props;
   const [subject, setSubject] = useState<Subject | null>(unsavedSubject(place));
+  const pages = usePages(props, subject !== null);
+  const { shown, error, isBusy, attempt, change } = pages;
   const [hasGroups, setGroups] = useState(false);
   if (shown === null)
     return error === null ? <Empty title="Reading…" /> : <Failure error={error} />;
@@ -84,15 +90,10 @@ export function Collection(props: CollectionProps) {
       const whole = await readWhole(place, listed, match);
       setSubject({ kind: 'element', type, match, element: { ...listed, words: whole.words } });
     });
-  const erase = () =>
-    attempt(async () => {
-      await removeUnchanged(place, page.revision);
-      onChange(place.key, false);
-      replaceQuery({ key: null });
-    });
+  const reload = () => change(async () => {});
   const back = (): void => {
     setSubject(null);
-    void change(async () => {});
+    void reload();
   };
   return (
     <>
@@ -101,7 +102,13 @@ export function Collection(props: CollectionProps) {
       </small>
       {error !== null && <Failure error={error} />}
       {subject !== null && (
-        <ElementForm place={place} subject={subject} onSaved={back} onBack={back} />
+        <ElementForm
+          place={place}
+          subject={subject}
+          isWritable={isWritable}
+          onSaved={back}
+          onBack={back}
+        />
       )}
       <fieldset class="draft" aria-busy={isBusy} hidden={subject !== null}>
         {type === 'stream' && (
@@ -127,24 +134,29 @@ export function Collection(props: CollectionProps) {
             />
           </>
         )}
-        <KeyExpiry key={page.revision} place={place} shown={shown} change={change} />
+        <KeyExpiry {...props} shown={shown} change={change} />
         <div class="toolbar actions">
-          <button
-            type="button"
-            class="primary"
-            onClick={() => setSubject({ kind: 'addition', type })}
-          >
-            Add {KINDS[type].one}
-          </button>
-          <button type="button" onClick={() => change(async () => {})}>
+          {isWritable && (
+            <button
+              type="button"
+              class="primary"
+              onClick={() => setSubject({ kind: 'addition', type })}
+            >
+              Add {KINDS[type].one}
+            </button>
+          )}
+          <button type="button" onClick={reload}>
             Reload
           </button>
-          <DeleteButton
-            what="key"
-            name={shownKey(place.key)}
-            along={sizeText(page)}
-            onDelete={erase}
-          />
+          {isWritable && (
+            <DeleteKey
+              place={place}
+              revision={page.revision}
+              along={sizeText(page)}
+              onChange={onChange}
+              onKept={reload}
+            />
+          )}
         </div>
       </fieldset>
     </>
@@ -216,19 +228,26 @@ function Navigation({ shown: { page, trail }, go }: { shown: Shown; go: Pages['g
   );
 }
 
-function KeyExpiry(props: { place: Place; shown: Shown; change: Pages['change'] }) {
-  const { place, shown, change } = props;
+function KeyExpiry(props: KeyViewProps & { shown: Shown; change: Pages['change'] }) {
+  const { place, isWritable, shown, change } = props;
+  const slot = slotOf(place);
   const stored = shown.expiresAt === null ? null : 'keep';
-  const [ttl, setTtl] = useState<Ttl>(stored);
+  const [chosen, setChosen] = useState(unsavedTtl.get(slot));
+  const ttl = chosen === undefined ? stored : chosen;
+  const choose = (next: Ttl | undefined): void => {
+    if (next === undefined || next === stored) unsavedTtl.delete(slot);
+    else unsavedTtl.set(slot, next);
+    setChosen(unsavedTtl.get(slot));
+  };
+  const store = async (ttlMs: number | null): Promise<void> => {
+    await send(place, { op: 'expire', ttlMs });
+    choose(undefined);
+  };
   return (
     <div class="toolbar">
-      <Expiry expiresAt={shown.expiresAt} ttl={ttl} onChange={setTtl} />
+      <Expiry expiresAt={shown.expiresAt} ttl={ttl} onChange={isWritable ? choose : null} />
       {ttl !== stored && ttl !== 'keep' && (
-        <button
-          type="button"
-          disabled={Number.isNaN(ttl)}
-          onClick={() => change(() => send(place, { op: 'expire', ttlMs: ttl }))}
-        >
+        <button type="button" disabled={Number.isNaN(ttl)} onClick={() => change(() => store(ttl))}>
           Save expiry
         </button>
       )}

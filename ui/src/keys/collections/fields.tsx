@@ -28,14 +28,15 @@ export interface Draft {
 interface FieldsProps {
   readonly type: CollectionType;
   readonly isStored: boolean;
+  /** The element cannot change. */
+  readonly isFixed: boolean;
   readonly draft: Draft;
   readonly edit: (changes: Partial<Draft>) => void;
 }
 
 export function Fields(props: FieldsProps) {
-  const { type, isStored, draft, edit } = props;
+  const { type, isStored, isFixed, draft, edit } = props;
   const { words, shown } = draft;
-  const isFixed = type === 'stream' && isStored;
   const setWord = (at: number) => (word: Bytes) => edit({ words: words.with(at, word) });
   return (
     <>
@@ -50,7 +51,11 @@ export function Fields(props: FieldsProps) {
         </div>
       )}
       {type === 'zset' && (
-        <Line label="Score" text={draft.score} onInput={(score) => edit({ score })} />
+        <Line
+          label="Score"
+          text={draft.score}
+          onInput={isFixed ? null : (score) => edit({ score })}
+        />
       )}
       {type === 'stream' && !isStored && (
         <Line
@@ -61,8 +66,8 @@ export function Fields(props: FieldsProps) {
         />
       )}
       {type === 'stream' && (isStored ? <StoredFields {...props} /> : <NewFields {...props} />)}
-      {shown > 0 && !isFixed && (
-        <Name key={shown} name={words[shown - 1]!} onEdit={setWord(shown - 1)} />
+      {shown > 0 && !(type === 'stream' && isStored) && (
+        <Name key={shown} name={words[shown - 1]!} onEdit={isFixed ? null : setWord(shown - 1)} />
       )}
       <Value
         key={`value ${shown}`}
@@ -129,17 +134,17 @@ function NewFields({ draft: { words, shown }, edit }: FieldsProps) {
 }
 
 /** A name that one line of text cannot hold is read-only, so that no byte changes by accident. */
-function Name({ name, onEdit }: { name: Bytes; onEdit: (name: Bytes) => void }) {
+function Name({ name, onEdit }: { name: Bytes; onEdit: ((name: Bytes) => void) | null }) {
   const [typed, setTyped] = useState<{ name: Bytes; text: string } | null>(null);
   const text = typed?.name === name ? typed.text : editableText(name);
   const edit = (next: string): void => {
     const bytes = new TextEncoder().encode(next);
     setTyped({ name: bytes, text: next });
-    onEdit(bytes);
+    onEdit?.(bytes);
   };
   if (text === null || text.includes('\n'))
     return <Line label="Name" text={shownBytes(name)} onInput={null} />;
-  return <Line label="Name" text={text} onInput={edit} />;
+  return <Line label="Name" text={text} onInput={onEdit && edit} />;
 }
 
 function Line(props: {

@@ -13,7 +13,7 @@ import { capital, size } from '../../format.ts';
 import { Failure, FileButton } from '../../parts/basics.tsx';
 import { DeleteButton, download, Expiry } from '../controls.tsx';
 import type { Place } from '../store.ts';
-import { newKeySlot, unsavedEdits } from '../unsaved.ts';
+import { newKeySlot, slotOf, unsavedEdits } from '../unsaved.ts';
 import { send } from './calls.ts';
 import { type Draft, Fields } from './fields.tsx';
 import { KINDS } from './kinds.ts';
@@ -26,7 +26,6 @@ export type Subject = { readonly type: CollectionType } & (
 );
 
 const unsaved = unsavedEdits<{ readonly subject: Subject; readonly draft: Draft }>();
-const slotOf = ({ db, key }: Place): string => JSON.stringify([db, key]);
 
 /** What the user was editing in this key. */
 export const unsavedSubject = (place: Place): Subject | null =>
@@ -61,6 +60,7 @@ function changeOf(subject: Subject, draft: Draft): ElementChange {
 interface FormProps {
   readonly place: Place;
   readonly subject: Subject;
+  readonly isWritable: boolean;
   readonly onSaved: () => void;
   readonly onBack?: () => void;
 }
@@ -85,7 +85,8 @@ function useForm({ place, subject, onSaved, onBack }: FormProps) {
       onSaved();
     } catch (failure) {
       const body = errorBodyOf(failure);
-      setError(body.code === 'CONDITION_FAILED' ? { ...body, remedy: NOT_SAVED } : body);
+      const remedy = change.op === 'remove' ? NOT_DELETED : NOT_SAVED;
+      setError(body.code === 'CONDITION_FAILED' ? { ...body, remedy } : body);
       setBusy(false);
     }
   };
@@ -104,13 +105,15 @@ function useForm({ place, subject, onSaved, onBack }: FormProps) {
 }
 
 const NOT_SAVED = 'Your change was not applied. Adjust it, or go back to see what is stored.';
+const NOT_DELETED = 'It was not deleted. Go back to see what is stored, and delete it from there.';
 
 export function ElementForm(props: FormProps) {
-  const { place, subject, onBack } = props;
+  const { place, subject, isWritable, onBack } = props;
   const { draft, error, isBusy, isChanged, edit, apply, upload, discard } = useForm(props);
   const { type, kind } = subject;
   const element = kind === 'element' ? subject.element : null;
-  const isFixed = type === 'stream' && element !== null;
+  const isEntry = type === 'stream' && element !== null;
+  const isFixed = isEntry || !isWritable;
   const isReady =
     kind === 'key' ? subject.canSave && !Number.isNaN(draft.ttl) : element === null || isChanged;
   const heading = useRef<HTMLHeadingElement>(null);
@@ -129,7 +132,13 @@ export function ElementForm(props: FormProps) {
             {isChanged && ' · not saved'}
           </small>
         </div>
-        <Fields type={type} isStored={element !== null} draft={draft} edit={edit} />
+        <Fields
+          type={type}
+          isStored={element !== null}
+          isFixed={isFixed}
+          draft={draft}
+          edit={edit}
+        />
         {kind === 'key' && (
           <Expiry expiresAt={null} ttl={draft.ttl} onChange={(ttl) => edit({ ttl })} />
         )}
@@ -151,16 +160,16 @@ export function ElementForm(props: FormProps) {
           )}
           {!isFixed && <FileButton text="Upload" onFile={upload} />}
           {element !== null && (
-            <>
-              <button type="button" onClick={() => download(place.key, value)}>
-                Download
-              </button>
-              <DeleteButton
-                what={KINDS[type].one}
-                name={isFixed ? element.position! : shownWord(element.words[0]!)}
-                onDelete={() => apply({ op: 'remove', ref: element.ref, digest: element.digest })}
-              />
-            </>
+            <button type="button" onClick={() => download(place.key, value)}>
+              Download
+            </button>
+          )}
+          {element !== null && isWritable && (
+            <DeleteButton
+              what={KINDS[type].one}
+              name={isEntry ? element.position! : shownWord(element.words[0]!)}
+              onDelete={() => apply({ op: 'remove', ref: element.ref, digest: element.digest })}
+            />
           )}
         </div>
       </fieldset>

@@ -328,6 +328,7 @@ tests:
           values: 0.9x30,
         }
       - { series: 'apex_value_damage_total{job="apex-kv",instance="kv1:9001"}', values: 0 1x70 }
+      - { series: 'apex_values_lost{job="apex-kv",instance="kv1:9001"}', values: 0 1x10 }
     alert_rule_test:
       - alertname: ApexMemoryNearlyFull
         eval_time: 6m
@@ -347,7 +348,17 @@ tests:
               summary: >-
                 kv1:9001 has found a damaged value on its disk.
               remedy: >-
-                Test or replace its disk. It repairs itself from its peers, but a single node needs a backup.
+                Test or replace its disk. The node gets a good copy from any member that is up.
+      - { alertname: ApexValueLost, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexValueLost
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "apex-kv" }
+            exp_annotations:
+              summary: >-
+                apex-kv has values of which no member had a good copy.
+              remedy: >-
+                A backup names their keys. Drop or replace those values, or restore them from an older backup.
       - { alertname: ApexValueFileDamaged, eval_time: 70m, exp_alerts: [] }
 
   - interval: 1m

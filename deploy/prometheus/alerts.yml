@@ -263,7 +263,16 @@ groups:
           summary: >-
             {{ $labels.instance }} has found a damaged value on its disk.
           remedy: >-
-            Test or replace its disk. It repairs itself from its peers, but a single node needs a backup.
+            Test or replace its disk. The node gets a good copy from any member that is up.
+
+      - alert: ApexValueLost
+        expr: max by (job) (apex_values_lost) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.job }} has values of which no member had a good copy.
+          remedy: >-
+            A backup names their keys. Drop or replace those values, or restore them from an older backup.
 
       - alert: ApexDiskSlow
         expr: histogram_quantile(0.99, rate(apex_wal_fsync_duration_seconds_bucket[5m])) > 0.1

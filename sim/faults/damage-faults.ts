@@ -4,16 +4,12 @@
  *   claim a victim ─▶ wait until a later header confirms the log ─▶ damage ─▶ restart (may repeat)
  *
  * A few sectors get bit rot, zeros, or data from elsewhere. A long run of them models a misdirected
- * write. Or all log files vanish, and the rest of the disk stays intact.
+ * write. Or all log files vanish, and the rest of the disk stays intact. value-damage.ts damages value files.
  */
 
 import { type GroupId, logIndex, type NodeId } from '../../src/base/units.ts';
-import { storedBytesOf } from '../../src/core/engine/cold/file-format.ts';
-import { recordsOf } from '../../src/core/engine/stored-records.ts';
-import { fileOfStub, HEAD_ONLY, offsetOfStub } from '../../src/core/engine/table/record.ts';
 import { comparePositions } from '../../src/core/wal/flush.ts';
 import { sequenceOf, type WalState } from '../../src/core/wal/state.ts';
-import type { NodeState } from '../../src/node/state.ts';
 import type { Cluster } from '../run/cluster.ts';
 import type { SimulatedDisk } from '../world/disk.ts';
 import {
@@ -32,7 +28,6 @@ const DECAY_EVENT = eventKind('decay');
 const POLL_US = 20_000;
 const POLLS_MAX = 150;
 const ARCHIVE_PERMILLE = 500;
-const VALUES_PERMILLE = 600;
 const LOST_LOG_PERMILLE = 200;
 
 interface Plan {
@@ -52,7 +47,6 @@ export class DiskDamage {
   /** A separate stream, so that log losses do not change the other damage. */
   readonly #losses: Stream;
   readonly #archives: Stream;
-  readonly #values: Stream;
 
   constructor(cluster: Cluster, isOver: () => boolean) {
     this.#cluster = cluster;
@@ -60,7 +54,6 @@ export class DiskDamage {
     this.#atlas = cluster.atlas;
     this.#losses = cluster.world.streams.stream('decay:lost-log');
     this.#archives = cluster.world.streams.stream('decay:archive');
-    this.#values = cluster.world.streams.stream('decay:values');
   }
 
   inject(stream: Stream): void {
@@ -115,13 +108,10 @@ export class DiskDamage {
     const wal = state.wal!;
     let damaged = 0;
     const isForeign = isLog && stream.permille(300);
-    const hasValues = disk.files().some(({ name }) => name.endsWith('.values'));
-    const suffix = hasValues && this.#values.permille(VALUES_PERMILLE) ? '.values' : '.snapshot';
     for (let spots = stream.between(1, 3); spots > 0; spots--) {
       const isEligible = (file: string): boolean =>
-        isLog ? isSegmentOf(wal, file) : file.endsWith(suffix);
-      const live = isLog || suffix !== '.values' ? null : drawLiveValue(state, this.#values);
-      const at = live ?? drawUsedSector(disk, stream, isEligible);
+        isLog ? isSegmentOf(wal, file) : file.endsWith('.snapshot');
+      const at = drawUsedSector(disk, stream, isEligible);
       if (at === null) continue;
       damaged += isForeign ? misplaceRun(disk, at, stream) : this.#damageRun(disk, at, stream);
     }
@@ -227,22 +217,6 @@ function drawUsedSector(
     const bytes = disk.find(at.file)!.read(at.offset, SECTOR_BYTES, true);
     if (bytes?.some((byte) => byte !== 0) === true) return at;
   }
-}
-
-/** The sector in which a cold value ends, because a value file is mostly garbage and padding. */
-function drawLiveValue({ groups }: NodeState, stream: Stream): ColdSector | null {
-  const sectors: ColdSector[] = [];
-  for (const { store } of groups.filter((group) => group.store.paused === null)) {
-    for (const table of store.tables.filter(({ coldBytes }) => coldBytes > 0)) {
-      for (const record of recordsOf(table, HEAD_ONLY)) {
-        if (!record.isCold) continue;
-        const last = offsetOfStub(record) + storedBytesOf(record) - 8;
-        const file = store.slab.cold.files.get(fileOfStub(record))!.name;
-        sectors.push({ file, offset: last - (last % SECTOR_BYTES) });
-      }
-    }
-  }
-  return sectors.length === 0 ? null : stream.pick(sectors);
 }
 
 /** Damage to a segment that the log has freed would have no effect. */

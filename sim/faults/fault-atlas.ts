@@ -34,8 +34,6 @@ export class Atlas {
   #allowsLearners = false;
   /** The victim's log may be damaged before this position. */
   #confirmed: Position | null = null;
-  /** The victim's value files that may be damaged. A start does not read them, so they count until they are removed. */
-  readonly #valueFiles = new Map<string, unknown>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -67,7 +65,6 @@ export class Atlas {
     this.#victim = node;
     this.#incarnation = this.#incarnationOf(node);
     this.#confirmed = null;
-    this.#valueFiles.clear();
     return ++this.#claims;
   }
 
@@ -87,9 +84,7 @@ export class Atlas {
     if (kind === 'misdirected-write') return TEMPORARY_FILE.test(file);
     if (node !== this.#victim) return false;
     const sequence = sequenceOf(file);
-    if (file.endsWith('.values'))
-      this.#valueFiles.set(file, this.#cluster.world.disk(node as NodeId).find(file));
-    if (sequence === 0) return file.endsWith('.snapshot') || file.endsWith('.values');
+    if (sequence === 0) return file.endsWith('.snapshot');
     const end = { sequence, offset: offset + length };
     return this.#confirmed !== null && comparePositions(end, this.#confirmed) <= 0;
   }
@@ -107,8 +102,6 @@ export class Atlas {
   /** The log depends on a damaged snapshot until the mark of its replacement is durable. */
   #countsOnDamage(node: NodeId): boolean {
     const groups = this.#cluster.node(node)?.state.groups ?? [];
-    const disk = this.#cluster.world.disk(node);
-    if ([...this.#valueFiles].some(([name, file]) => disk.find(name) === file)) return true;
     return groups.some(({ files }) => files.files.some(({ status }) => status === 'damaged'));
   }
 

@@ -49,8 +49,8 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
     edits: [
       {
         file: 'src/node/values/prefetch.ts',
-        find: ' && !lacksRoom && !held.has(connection)) return false;',
-        replace: ' && !lacksRoom) return false;',
+        find: ' && !isRepairing && !held.has(connection)) return false;',
+        replace: ' && !isRepairing) return false;',
       },
     ],
   },

@@ -41,4 +41,30 @@ export const VALUE_FILE_MUTANTS = mutantsOf('cluster', [
       },
     ],
   },
+  {
+    id: 'COLD4',
+    tier: 2,
+    violates: ['DUR', 'SMS'],
+    note: 'a leader declares a damaged value lost without asking the members for it',
+    edits: [
+      {
+        file: 'src/node/values/repair.ts',
+        find: 'hasCapability(store, SINCE.valueRepair) ? peersOf(node, group) : null;',
+        replace: 'hasCapability(store, SINCE.valueRepair) ? [] : null;',
+      },
+    ],
+  },
+  {
+    id: 'COLD5',
+    tier: 2,
+    violates: ['LIVE'],
+    note: 'the scrub does not look for the stubs whose items it has not found',
+    edits: [
+      {
+        file: 'src/core/engine/cold/sweep.ts',
+        find: 'if (this.#foundBytes >= this.file.liveBytes) return;',
+        replace: 'if (this.#foundBytes > 0) return;',
+      },
+    ],
+  },
 ]);

@@ -56,6 +56,7 @@ import { StepSpec } from '../check/steps/spec.ts';
 import { TimeoutDraws } from '../check/steps/timers.ts';
 import { Atlas } from '../faults/fault-atlas.ts';
 import { type NodeCopy, SetBacks } from '../faults/set-backs.ts';
+import { checkNoValueLost } from '../faults/value-damage.ts';
 import type { CopyKind } from '../world/disk-file.ts';
 import type { Failure } from '../world/faults.ts';
 import type { Stream } from '../world/streams.ts';
@@ -343,11 +344,11 @@ export class Cluster {
     this.#chronicle?.afterTurn(this.world.scheduler.nowUs(), id, node.state.groups);
     // Its turn has ended in the middle of a command.
     if (node.failure?.code === 'VALUE_DAMAGED') {
-      this.probes.sometimes('value-damage-read', true);
       this.#stopped(id, node);
       return;
     }
     try {
+      if (this.isAtlasComplete) checkNoValueLost(node.state);
       if (!this.#allowsDataLoss) this.#check(node);
       else for (const group of node.state.groups) raft.check(group.raft);
     } catch (error) {
@@ -546,7 +547,8 @@ export class Cluster {
     const isSetBack = code === 'STORE_SET_BACK' && this.setBacks.includes(node.state);
     const { readErrorPpm, misdirectedReadPpm } = this.world.disk(id).options.knobs;
     const mayMisread = readErrorPpm + misdirectedReadPpm > 0 || !this.isAtlasComplete;
-    const isLostValue = code === 'VALUE_DAMAGED' && (mayMisread || this.atlas.mayHoldDamage(id));
+    const isLostValue =
+      code === 'VALUE_DAMAGED' && (mayMisread || 'value-damage' in faults.summary());
     const isExplained = isLostValue || isMisread || isUnrepairable || isSetBack;
     if (code !== 'DISK_FAILED' && code !== 'DISK_FULL' && !isExplained) {
       const checker = isDamage || code === 'VALUE_DAMAGED' ? 'durable-quorum' : 'availability';

@@ -74,7 +74,9 @@ export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean
     const holders = nodes.filter(({ state }) => homes.includes(state.config.id));
     const rafts = holders.flatMap(({ state }) => {
       const group = state.groups.find((candidate) => candidate.id === id);
-      return group === undefined || group.rebuild !== null ? [] : [group.raft];
+      if (group === undefined || group.rebuild !== null) return [];
+      const { awaited, isChecking } = group.store.slab.cold;
+      return awaited !== null || isChecking ? [] : [group.raft];
     });
     const leaders = rafts.filter(({ role }) => role === 'leader');
     const leader = leaders[0];

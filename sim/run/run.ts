@@ -23,6 +23,7 @@ import { Operator } from '../faults/operator.ts';
 import { Removals } from '../faults/removals.ts';
 import { changePolicy } from '../faults/ring.ts';
 import { SetBackFaults } from '../faults/set-back-faults.ts';
+import { ValueDamage } from '../faults/value-damage.ts';
 import { runFinalScenarios } from '../scenarios/final/all.ts';
 import { Scenario } from '../scenarios/scenario.ts';
 import type { SimulatedClient } from '../workloads/native/client.ts';
@@ -109,6 +110,7 @@ class Run {
   readonly #config: RunConfig;
   readonly #cluster: Cluster;
   readonly #scenario: Scenario;
+  readonly #valueDamage: ValueDamage;
   readonly #nemesis: Nemesis;
   readonly #removals: Removals;
   readonly #operator: Operator;
@@ -140,6 +142,7 @@ class Run {
     this.#workloads = new Workloads(this.#scenario);
     world.scheduler.recorder = options.recorder;
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
+    this.#valueDamage = new ValueDamage(this.#cluster, () => this.#nemesis.isOver);
     const setBacks = new SetBackFaults(this.#cluster, () => this.#nemesis.isOver);
     this.#nemesis = new Nemesis({
       world,
@@ -224,10 +227,13 @@ class Run {
     this.#operator.start();
     startLevelRaises(this.#cluster, () => this.#nemesis.isOver);
     this.#nemesis.start();
+    if (this.#config.nemesis.decayMs > 0 || this.#config.dense !== null)
+      this.#valueDamage.start(() => this.#nemesis.happens('decay'));
     this.#runSafety();
     this.#safetyMs = world.elapsedMs();
     this.#heal();
     this.#awaitLiveness();
+    if (this.#stall === null) this.#valueDamage.awaitRepairs(this.#scenario);
     this.#operator.end();
     this.#workloads.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();

@@ -71,13 +71,15 @@ function damageableFile(
   const { node, mayDamage } = disk.options;
   const file = disk.find(name);
   if (file === null || file.isDirty(offset, 1)) return null;
-  if (!mayDamage({ node, kind, file: name, offset, length: SECTOR_BYTES })) return null;
-  if (!name.endsWith('.values')) return file;
+  return mayDamage({ node, kind, file: name, offset, length: SECTOR_BYTES }) ? file : null;
+}
+
+/** Call it before a value file is damaged, because checkers read its intact bytes. */
+export function keepUndamaged(disk: SimulatedDisk, file: SimulatedFile): void {
   // A value file only grows, so an earlier copy still holds for its part.
   const copy = Uint8Array.from(file.durableBytes());
   copy.set(disk.undamaged.get(file)?.subarray(0, copy.length) ?? []);
   disk.undamaged.set(file, copy);
-  return file;
 }
 
 function note({ options }: SimulatedDisk, { file, offset }: ColdSector, kind: string): void {

@@ -10,6 +10,8 @@ import { attempt } from '../base/attempt.ts';
 import { logIndex, type Millis } from '../base/units.ts';
 import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import type { DiskCompletion, DiskOperation } from '../core/disk.ts';
+import { locateValue, loseValue } from '../core/engine/cold/damage.ts';
+import type { ValueId } from '../core/engine/cold/value-id.ts';
 import { ColdValues } from '../core/engine/cold/values.ts';
 import type { SnapshotHead } from '../core/engine/snapshot/format.ts';
 import { entryStamp, isControlEntry } from '../core/entry.ts';
@@ -25,7 +27,7 @@ import { useOf } from '../runtime/disk/data-directory.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { replayEntry } from './entries/guard.ts';
 import type { Omissions } from './entries/omissions.ts';
-import { BackupError, damaged } from './failure.ts';
+import { BackupError, damaged, unreadable } from './failure.ts';
 import { headIn, plain, Replica } from './replica.ts';
 
 const READ_BYTES = 1024 * 1024;
@@ -211,7 +213,7 @@ export function valueFilesOf({ path, group }: Survivor) {
   cold.open(files);
   const all = [...cold.files.values()];
   const bytes = all.reduce((sum, file) => sum + file.bytes, 0);
-  return { count: all.length, bytes, damaged: all.filter((it) => it.isCondemned).length };
+  return { count: all.length, bytes, damaged: all.filter((it) => it.isMarked).length };
 }
 
 function headOf(start: Uint8Array, fileBytes: number): SnapshotHead | string {
@@ -230,21 +232,23 @@ export interface Selection {
   readonly time: number | null;
 }
 
-/** Applies every selected entry, because a node does not store which of them are committed. */
+/**
+ * Applies every selected entry, because a node does not store which of them are committed. A damaged value
+ * comes from one of the `others`, or is lost.
+ */
 export async function replicaOf(
   survivor: Survivor,
   { omissions, time }: Selection,
   progress: Progress,
+  others: readonly Survivor[] = [],
 ): Promise<Replica> {
-  const { path, group, snapshotIndex, snapshotTerm, entries } = survivor;
-  const file = join(path, snapshotFile(group, snapshotIndex));
-  const replica: Replica =
-    snapshotIndex === 0
-      ? new Replica(group)
-      : await Replica.load(contentOf(file, progress), group, file, path);
-  const { appliedIndex, appliedTerm } = replica.state;
-  if (appliedIndex !== snapshotIndex || appliedTerm !== snapshotTerm) {
-    throw damaged(file, 'is not the snapshot that the log continues');
+  const { path, entries } = survivor;
+  const replica: Replica = await loadSnapshot(survivor, progress);
+  const damagedIds = new Set(replica.values.findDamaged(progress));
+  takeCopies(replica, damagedIds, replica);
+  for (const other of others) {
+    if (damagedIds.size > 0)
+      await repairFrom(replica, damagedIds, other, progress).catch(unreadable);
   }
   const apply = (entry: Uint8Array): boolean => {
     replica.applyWatched(entry, progress);
@@ -257,8 +261,48 @@ export async function replicaOf(
     if (!replayEntry(replica.state, entry, omissions, apply)) break;
     progress.show('replaying the log', done, entries.length);
   }
-  replica.values.check(progress);
+  for (const id of damagedIds) if (locateValue(replica.state, id)) loseValue(replica.state, id);
   return replica;
+}
+
+async function loadSnapshot(survivor: Survivor, progress: Progress): Promise<Replica> {
+  const { path, group, snapshotIndex, snapshotTerm } = survivor;
+  const file = join(path, snapshotFile(group, snapshotIndex));
+  const replica: Replica =
+    snapshotIndex === 0
+      ? new Replica(group)
+      : await Replica.load(contentOf(file, progress), group, file, path);
+  const { appliedIndex, appliedTerm } = replica.state;
+  if (appliedIndex === snapshotIndex && appliedTerm === snapshotTerm) return replica;
+  throw damaged(file, 'is not the snapshot that the log continues');
+}
+
+/** Looks for the values in another directory's snapshot, and in its later states up to the replica's own. */
+async function repairFrom(
+  replica: Replica,
+  ids: Set<ValueId>,
+  other: Survivor,
+  progress: Progress,
+) {
+  const source: Replica = await loadSnapshot(other, progress);
+  takeCopies(replica, ids, source);
+  for (const entry of other.entries) {
+    if (ids.size === 0 || source.state.appliedIndex >= replica.state.appliedIndex) break;
+    source.check(entry, other.path);
+    source.apply(entry);
+  }
+  takeCopies(replica, ids, source);
+}
+
+/** A replica is its own source for a value whose item is damaged only in its head. */
+function takeCopies(replica: Replica, ids: Set<ValueId>, source: Replica): void {
+  for (const id of ids) {
+    const value = source.values.copyOf(id);
+    if (value === null) continue;
+    replica.step({ kind: 'repair', id, value });
+    replica.values.relieve();
+    ids.delete(id);
+  }
 }
 
 function* contentOf(file: string, progress: Progress): Generator<Uint8Array> {

@@ -9,13 +9,15 @@ import { type FileHeader, readHeader } from '../core/snapshots/file-format.ts';
 import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { CatalogScan } from './catalog-scan.ts';
+import type { KeyFilter } from './contents.ts';
 import { writeEncrypted } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { FileWriter } from './file.ts';
 import { causeText, demandComplete, standbyTextOf } from './incomplete.ts';
+import { leaveOutLost, nameLost } from './lost-values.ts';
 import type { FullManifest, Mark, ReadEntry } from './manifest.ts';
 import { type Chunks, demandListed, type Place } from './places/place.ts';
-import { hashText, useHelper } from './replica.ts';
+import { hashText, Replica, useHelper } from './replica.ts';
 import type { Source } from './source.ts';
 
 /** Enough for the header of a snapshot file and its HEAD block, with the most members and epochs. */
@@ -124,6 +126,8 @@ export interface Taking {
   readonly allowsIncomplete?: boolean | undefined;
   /** By group: an entry that the snapshot's history must have. */
   readonly earlier?: readonly ReadEntry[];
+  /** Names the lost values of these keys as gaps. A backup keeps their stubs, because an archive's log may continue it. */
+  readonly lost?: { readonly wants: KeyFilter | null; readonly isLeftOut: boolean };
 }
 
 export function takeFull(
@@ -137,7 +141,7 @@ export function takeFull(
 
 /** Runs `use` again if a node fails. Another node's snapshot has other bytes, so none can be kept. */
 export async function patiently<Result>(
-  { source, progress, patienceMs, signal, allowsIncomplete, isOnlyRedis, earlier }: Taking,
+  { source, progress, patienceMs, signal, allowsIncomplete, isOnlyRedis, earlier, lost }: Taking,
   use: (snapshotOf: (group: number) => Promise<GroupSnapshot>) => Promise<Result>,
 ): Promise<Result> {
   const { groups } = source;
@@ -161,7 +165,16 @@ export async function patiently<Result>(
       signal,
     );
     const pieces = contentOf(bytes, mark, (...figures) => served(`copying it`, ...figures));
-    return { pieces, time: mark.time };
+    // The export itself may have found the damage.
+    if (lost !== undefined) await source.position(group, signal);
+    if (lost === undefined || source.lostValues[group] === 0) return { pieces, time: mark.time };
+    // Only a loaded store knows the key of a lost element.
+    const replica = await Replica.load(pieces, group, "the node's snapshot");
+    nameLost(replica.state, progress, lost.wants);
+    return {
+      pieces: (lost.isLeftOut ? leaveOutLost(replica) : replica).snapshot(),
+      time: mark.time,
+    };
   };
   useHelper();
   for (let said = ''; ; await sleep(RETRY_AFTER_MS)) {

@@ -1,7 +1,16 @@
 /** The tools on a real node whose values lie on disk, while their own values go to scratch files. */
-import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import * as exporting from '../cli/export.ts';
 import * as inspect from '../cli/inspect/command.ts';
 import * as recover from '../cli/recover.ts';
 import { runCaptured } from '../cli/testing/captured.ts';
@@ -10,7 +19,9 @@ import { recordAt } from '../core/engine/stored-records.ts';
 import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { until } from '../runtime/testing/cluster.ts';
+import { accountOf } from '../transfer/account.ts';
 import { opener } from './contents.ts';
+import { takeFull } from './full.ts';
 import { Replica, replicaAt } from './replica.ts';
 import { SCRATCH } from './replica-values.ts';
 import { nextEntry } from './restore/settling.ts';
@@ -46,9 +57,11 @@ async function write(node: LoneNode, round: string): Promise<void> {
 async function coldNode(): Promise<LoneNode> {
   const node = await LoneNode.boot({}, { storeMemoryBytesMax: 1, trailingEntries: 0 });
   await write(node, 'a');
-  await until(() => node.members[0]!.daemon.node.state.groups[0]!.store.slab.cold.stubs > 3 * KEYS);
+  await until(() => storeOf(node).slab.cold.stubs > 3 * KEYS);
   return node;
 }
+
+const storeOf = (node: LoneNode) => node.members[0]!.daemon.node.state.groups[0]!.store;
 
 const contentOf = (node: LoneNode) =>
   node.client.callAll([
@@ -118,34 +131,77 @@ test('`kv recover` copies the values of a snapshot with stubs, and never hides a
   const [copy, file] = [join(node.directory, 'copy'), join(node.directory, 'out.apexkv')];
   cpSync(node.path, copy, { recursive: true });
   const paths = readdirSync(copy).flatMap((it) => (it.endsWith('.values') ? join(copy, it) : []));
-  const refusal = async (cause: RegExp) => {
-    for (const words of [[], ['--to', file]]) {
-      const { status, text } = await kv('recover', copy, ...words);
-      expect([status !== 0, text, existsSync(file)]).toEqual([
-        true,
-        expect.stringMatching(cause),
-        false,
-      ]);
-    }
-    expect(await kv('recover', copy, node.path)).toEqual({
-      status: 0,
-      text: expect.stringContaining('trying the next directory'),
-    });
-  };
-  for (const path of paths) writeFileSync(path, Buffer.alloc(statSync(path).size, 7));
-  await refusal(/BACKUP_DAMAGED \S+\.values has a damaged value/);
-  for (const path of paths) rmSync(path);
-  await refusal(/BACKUP_DAMAGED \S+ names a value file that is missing/);
+  const damages = [
+    (path: string) => writeFileSync(path, Buffer.alloc(statSync(path).size, 7)),
+    rmSync,
+  ];
+  for (const damage of damages) {
+    for (const path of paths) damage(path);
+    const { status, text } = await kv('recover', copy, '--to', file);
+    expect([status !== 0, existsSync(file)]).toEqual([true, false]);
+    expect(text).toMatch(
+      /BACKUP_DAMAGED entry \d+ .* needs the value of the key .* --skip-entry 0:\d+/,
+    );
+    // Another directory has good copies.
+    await recoverFrom({ paths: [copy, node.path], progress: new Transcript(), destination });
+    expect(await restored(planLatest(await archiveIn(place)))).toEqual(content);
+  }
 });
 
-test('`kv recover` finds a damaged value that no entry reads', async () => {
+/** Changes a byte of the string 7, the hash 7, and the element 7 of the list and of the stream. */
+function damageSevenths(node: LoneNode): void {
+  for (const name of readdirSync(node.path).filter((it) => it.endsWith('.values'))) {
+    const bytes = readFileSync(join(node.path, name));
+    for (const start of ['sa7', 'h7', 'la7', 'xa7']) {
+      const at = bytes.indexOf(textOf(start).slice(0, 100));
+      if (at >= 0) bytes[at + 50] = 0x21;
+    }
+    writeFileSync(join(node.path, name), bytes, { flag: 'r+' });
+  }
+}
+
+const SEVENTHS = [
+  'value of the key "string7"',
+  'value of the key "hash7"',
+  'element of the key "list"',
+  'element of the key "stream"',
+];
+const ALL_COLD = 4 * KEYS + 10;
+
+/** What the node has once its seventh values are removed. */
+async function contentWithoutSevenths(node: LoneNode) {
+  const target = await LoneNode.boot();
+  await target.restore(await node.backUp());
+  const seventh = `redis.call('XDEL', 'stream', redis.call('XRANGE', 'stream', '-', '+')[8][1])`;
+  await target.client.callAll([
+    ['DEL', 'string7', 'hash7'],
+    ['LREM', 'list', 1, textOf('la7')],
+    ['EVAL', seventh, 0],
+  ]);
+  return await contentOf(target);
+}
+
+test('`kv recover` names each value without a good copy as a gap, and leaves out only that', async () => {
   const node = await coldNode();
+  const expected = await contentWithoutSevenths(node);
+  await until(() => storeOf(node).slab.cold.stubs === ALL_COLD);
   await node.compact();
   await node.stop();
-  const path = join(node.path, readdirSync(node.path).find((it) => it.endsWith('.values'))!);
-  writeFileSync(path, Buffer.alloc(100, 7), { flag: 'r+' });
-  const { status, text } = await kv('recover', node.path);
-  expect([status !== 0, text]).toEqual([true, expect.stringContaining('has a damaged value')]);
+  damageSevenths(node);
+  const file = join(node.directory, 'out.apexkv');
+  const refused = await kv('recover', node.path, '--to', file);
+  expect([refused.status, refused.text]).toEqual([
+    1,
+    expect.stringContaining('--allow-missing keys'),
+  ]);
+  for (const name of SEVENTHS) expect(refused.text).toContain(`${name} in database 0 is lost`);
+  expect(
+    (await kv('recover', node.path, '--to', file, '--force', '--allow-missing', 'keys')).status,
+  ).toBe(0);
+  const place = new MemoryPlace();
+  const destination = async () => ({ place, name: 'recovered.apexkv' });
+  await recoverFrom({ paths: [node.path], progress: new Transcript(), destination });
+  expect(await restored(planLatest(await archiveIn(place)))).toEqual(expected);
 });
 
 test('a standby follows cold data', async () => {
@@ -197,11 +253,23 @@ test('without a folder for scratch files, a restore warns and keeps the values i
   expect(await contentOf(target)).toEqual(await contentOf(node));
 });
 
-test('a backup of a sole node with a damaged value fails, and does not wait for ever', async () => {
+test('a backup of a sole node names its lost values, and a restore and an export leave out only those', async () => {
   const node = await coldNode();
-  for (const name of readdirSync(node.path).filter((it) => it.endsWith('.values'))) {
-    const path = join(node.path, name);
-    writeFileSync(path, new Uint8Array(statSync(path).size), { flag: 'r+' });
-  }
-  await expect(node.backUp(new MemoryPlace())).rejects.toThrow(/has a damaged value/);
+  const expected = await contentWithoutSevenths(node);
+  await node.run('SET later 1');
+  await until(() => storeOf(node).slab.cold.stubs === ALL_COLD);
+  damageSevenths(node);
+  const [place, progress] = [new MemoryPlace(), new Transcript()];
+  const taking = { source: await node.source(), progress, patienceMs: 60_000 };
+  const lost = { wants: null, isLeftOut: false };
+  await takeFull({ place, name: 'full.apexkv', origin: 'create' }, { ...taking, lost });
+  expect(accountOf(progress).verdict()).toContain('keys (4)');
+  expect(await restored(planLatest(await archiveIn(place)))).toEqual(expected);
+  const file = join(node.directory, 'out.rdb');
+  const { status, text } = await runCaptured(
+    [exporting],
+    ['export', file, '--http', node.httpHostPort],
+  );
+  for (const name of SEVENTHS) expect(text).toContain(`${name} in database 0 is lost`);
+  expect([status, readFileSync(file).includes('string8')]).toEqual([1, true]);
 });

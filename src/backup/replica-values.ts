@@ -10,10 +10,12 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { attempt } from '../base/attempt.ts';
+import { locateValue, valueText } from '../core/engine/cold/damage.ts';
 import { exportSnapshot } from '../core/engine/cold/export.ts';
 import { Batch, gather } from '../core/engine/cold/spill.ts';
 import { Sweep } from '../core/engine/cold/sweep.ts';
-import type { ValueFile } from '../core/engine/cold/values.ts';
+import { idOfRecord, type ValueId } from '../core/engine/cold/value-id.ts';
+import type { Damage, ValueFile } from '../core/engine/cold/values.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { freeSome } from '../core/engine/table/reclaim.ts';
@@ -23,6 +25,7 @@ import { freeBytesOf } from '../runtime/disk/free-space.ts';
 import { makeTemporaryFolder } from '../runtime/disk/temporary-folder.ts';
 import { ValueReads } from '../runtime/disk/value-reads.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
+import { escapeControls } from '../terminal/quoting.ts';
 import { BackupError, damaged } from './failure.ts';
 import { readAt } from './spooled-pages.ts';
 
@@ -67,7 +70,6 @@ export class ReplicaValues {
     this.#directory = directory;
     const { cold } = state.slab;
     const reads = new ValueReads(directory);
-    // A file that its node has condemned is read too, because its damaged value may be garbage by now.
     const names = directory === '' ? [] : fs.readdirSync(directory);
     const sizeOf = (name: string) => attempt(() => fs.statSync(join(directory, name)).size) ?? 0;
     cold.open(
@@ -77,6 +79,7 @@ export class ReplicaValues {
       this.#readBytes += bytes;
       cold.mustLeave = 4 * this.#readBytes > SCRATCH.budgetBytes;
     };
+    cold.mayLackFiles = directory !== '';
     cold.readNow = (file, offset, into) => {
       const fd = this.#scratch.get(file);
       if (fd === undefined) return reads.readNow(file, offset, into);
@@ -112,18 +115,28 @@ export class ReplicaValues {
     this.#lowBytes = slab.usedUnits * UNIT_BYTES;
   }
 
-  /** Throws BACKUP_DAMAGED unless the node's files have every value that the store still needs of them. */
-  check(progress: Progress): void {
+  /** Reads the node's files, and returns the values that the store needs of them and that are damaged. */
+  findDamaged(progress: Progress): ValueId[] {
     const files = [...this.#state.slab.cold.files.values()].filter(
       ({ name, liveBytes }) => liveBytes > 0 && !this.#scratch.has(name),
     );
     const total = files.reduce((sum, { bytes }) => sum + bytes, 0);
     let done = 0;
-    for (const file of files) {
-      if (!this.#sweep(file, false)) throw this.faultOf(file.name);
+    return files.flatMap((file) => {
       done += file.bytes;
       progress.show('checking the value files', done, total, sizeText);
-    }
+      return this.#sweep(file, false);
+    });
+  }
+
+  /** Returns null if the store has no good copy of this value. */
+  copyOf(id: ValueId): Uint8Array | null {
+    const record = locateValue(this.#state, id)?.record;
+    if (record === undefined) return null;
+    return attempt(() => {
+      if (record.isCold) this.#state.slab.cold.borrow(record);
+      return record.bytes.slice(record.valueAt, record.valueAt + record.valueBytes);
+    });
   }
 
   /** The full snapshot that the slices of a snapshot with stubs stand for. */
@@ -143,6 +156,14 @@ export class ReplicaValues {
     if (step.value !== null) throw this.faultOf(step.value);
   }
 
+  /** The error for a store that needs this damaged value. */
+  faultAt({ file, id, owner }: Damage): BackupError {
+    const { name } = this.#state.slab.cold.files.get(file)!;
+    if (this.#scratch.has(name)) return this.faultOf(name);
+    const what = `${escapeControls(valueText(id, owner))}, which is damaged in ${join(this.#directory, name)}`;
+    return new ValueNeeded('BACKUP_DAMAGED', what);
+  }
+
   faultOf(file: string): BackupError {
     if (!this.#scratch.has(file))
       return damaged(join(this.#directory, file), 'has a damaged value');
@@ -159,8 +180,8 @@ export class ReplicaValues {
     return bytes;
   }
 
-  /** Returns whether every live value of the file is valid. With `isMoving`, those leave the file. */
-  #sweep(file: ValueFile, isMoving: boolean): boolean {
+  /** Returns the live values whose items are not valid. With `isMoving`, the others leave the file. */
+  #sweep(file: ValueFile, isMoving: boolean): ValueId[] {
     // Flushed keys would count as live.
     freeSome(this.#state, Number.POSITIVE_INFINITY);
     const sweep = new Sweep(file);
@@ -171,7 +192,10 @@ export class ReplicaValues {
         sweep.take(this.#state, bytes, read.length, isMoving ? batchOf : null),
       );
     }
-    return sweep.hasFoundAll;
+    const ids: ValueId[] = [];
+    Array.from(sweep.findMissing(this.#state, (stub, at) => ids.push(idOfRecord(stub, at)) === 0));
+    sweep.end();
+    return ids;
   }
 
   /** Rule 3. */
@@ -225,5 +249,8 @@ export class ReplicaValues {
     return fd;
   }
 }
+
+/** An entry needs a damaged value. Its detail names that value. */
+export class ValueNeeded extends BackupError {}
 
 class NoRoom extends Error {}

@@ -4,6 +4,7 @@ import { accelerateCrc32c } from '../base/crc32c.ts';
 import { hashToHex } from '../base/hash.ts';
 import type { GroupId, Millis } from '../base/units.ts';
 import { store } from '../core/apply/step.ts';
+import { valueFileName } from '../core/engine/cold/file-format.ts';
 import { DamagedValue } from '../core/engine/cold/values.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -101,7 +102,7 @@ export class Replica {
     if (fault === null) return replica!;
     if (fault === 'TOO_NEW') throw new BackupError(TOO_NEW.code, `${path}: ${TOO_NEW.detail}`);
     if (fault === 'LACKS_VALUES')
-      throw damaged(path, 'names a value file that is missing or cut short');
+      throw damaged(path, 'names a value file, which only a data directory has');
     if (fault === 'UNKNOWN_TYPE')
       throw new BackupError(UNKNOWN_TYPE.code, `${path}: ${UNKNOWN_TYPE.detail}`);
     throw damaged(path, `has an invalid snapshot of group ${group} (${fault})`);
@@ -125,8 +126,11 @@ export class Replica {
         store.step(this.state, { kind: 'resume' }, 0 as Millis, this.out);
       }
     } catch (error) {
-      throw error instanceof DamagedValue ? this.values.faultOf(error.file.name) : error;
+      if (!(error instanceof DamagedValue)) throw error;
+      throw this.values.faultOf(valueFileName(this.state.config.group, error.file));
     }
+    const { awaited } = this.state.slab.cold;
+    if (awaited !== null) throw this.values.faultAt(awaited);
   }
 
   /** Throws BACKUP_DAMAGED unless the entry is the next one of this log. */

@@ -51,6 +51,8 @@ export class Source {
   groups = 0;
   /** By group: what its latest position has said. */
   readonly incomplete: (Incompleteness | null)[] = [];
+  /** By group: the number of lost values at its last position. */
+  readonly lostValues: number[] = [];
   readonly #apis: (KeysByApi | undefined)[] = [];
   readonly #addresses: readonly Address[];
   readonly #access: Access;
@@ -137,16 +139,22 @@ export class Source {
     group: number,
     entry?: number,
     signal?: AbortSignal,
-  ): Promise<Omit<PositionAnswer, 'incomplete' | 'apis'>> {
+  ): Promise<Omit<PositionAnswer, 'incomplete' | 'apis' | 'lostValues'>> {
     const isLast = (node: Address): number => Number(addressText(node) === this.#last);
     const nodes = (await this.#nodes()).sort((a, b) => isLast(b) - isLast(a));
     const path = this.#pathOf('position', group) + (entry === undefined ? '' : `&entry=${entry}`);
     const call = { path, method: 'GET', signal } as const;
     return await firstOf(nodes, async (node) => {
       const response = await this.#request(node, call);
-      const { incomplete = null, apis, ...position } = await jsonOf<PositionAnswer>(response);
+      const {
+        incomplete = null,
+        apis,
+        lostValues = 0,
+        ...position
+      } = await jsonOf<PositionAnswer>(response);
       this.incomplete[group] = incomplete;
       this.#apis[group] = apis;
+      this.lostValues[group] = lostValues;
       this.#last = addressText(node);
       // The stream of a log may outlast every member that was known when it began.
       if (group === 0) await this.#describeSoon(node);

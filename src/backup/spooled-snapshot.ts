@@ -94,6 +94,8 @@ export class SpooledSnapshot {
       const table = itemDatabase(bytes, at);
       at = readItem(bytes, at, length, record);
       assert(at > 0, 'internal', 'a checked snapshot has an invalid record');
+      // `patiently` has left out the values that were lost before the node began its snapshot.
+      if (record.isCold) throw new BackupError('UNAVAILABLE', 'a value was lost during the copy');
       block.tables |= 1 << table;
       if (table !== PAGES) continue;
       const value = { position: position + record.valueAt, length: record.valueBytes };

@@ -22,6 +22,7 @@ import { AFTER_STOP, changesAccess, refusal } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
 import { type FullJob, type Written, writeFull } from './full.ts';
 import { causeText, demandComplete } from './incomplete.ts';
+import { leaveOutLost, nameLost } from './lost-values.ts';
 import type { Replica } from './replica.ts';
 
 const WHILE_RUNNING =
@@ -65,6 +66,7 @@ export async function recover(
   const survey = async (group: number): Promise<Replica> => {
     const own = await bestOf(sources, group, progress);
     times.push(clockOf(own));
+    nameLost(own.state, progress);
     states.push(incompletenessOf(own.state));
     if (!mayLackWrites(sources, own)) return own;
     unsureGroups.push(group);
@@ -113,7 +115,7 @@ export async function recover(
     { ...to, cluster, groups, origin: 'recover', incomplete, allowsIncomplete, hasOldUsers },
     async (group) => {
       const own = replica ?? (await bestOf(sources, group, QUIET));
-      return { pieces: own.snapshot(), time: own.state.logTime };
+      return { pieces: leaveOutLost(own).snapshot(), time: own.state.logTime };
     },
   );
   return { ...to, ...written };
@@ -204,7 +206,7 @@ const firstNamed = ({ omissions }: Selection, group: number): number =>
 async function bestOf(sources: Sources, group: number, progress: Progress): Promise<Replica> {
   const survivors = survivorsOf(sources, group);
   for (const survivor of survivors) {
-    const replica = await selectedOf(survivor, sources.selection, progress).catch(
+    const replica = await selectedOf(survivor, sources, progress).catch(
       expecting('BACKUP_DAMAGED'),
     );
     if (!(replica instanceof BackupError)) {
@@ -224,7 +226,8 @@ async function bestOf(sources: Sources, group: number, progress: Progress): Prom
 }
 
 /** Nothing can be taken out of a snapshot. Only the operator may choose a less recent log instead. */
-async function selectedOf(survivor: Survivor, selection: Selection, progress: Progress) {
+async function selectedOf(survivor: Survivor, sources: Sources, progress: Progress) {
+  const { selection } = sources;
   const { path, group, snapshotIndex } = survivor;
   const index = firstNamed(selection, group);
   if (index <= snapshotIndex) {
@@ -232,7 +235,8 @@ async function selectedOf(survivor: Survivor, selection: Selection, progress: Pr
     const advice = `Remove the flag to keep them, or ${OLDER}`;
     throw refusal({ group, index, request: null }, `${cause}. ${advice}`);
   }
-  const replica = await replicaOf(survivor, selection, progress);
+  const others = survivorsOf(sources, group).filter((it) => it !== survivor);
+  const replica = await replicaOf(survivor, selection, progress, others);
   if (selection.time === null || clockOf(replica) <= selection.time) return replica;
   const cause = `${path} has group ${group} only from ${timeText(clockOf(replica))} on`;
   throw new BackupError('BAD_FLAG', `--at is too early: ${cause}. Name a later time, or ${OLDER}`);

@@ -62,17 +62,21 @@ export class RdbExport {
   async run(write: Write, scratch: FileHandle): Promise<void> {
     const { source, progress } = this.#taking;
     for (let group = 0; group < source.groups; group++) {
-      const job = await patiently({ ...this.#taking, isOnlyRedis: true }, async (snapshotOf) => {
-        const { pieces, time } = await snapshotOf(group);
-        const catalog = new CatalogScan();
-        const snapshot = await SpooledSnapshot.of(catalog.watch(pieces, group), group, scratch);
-        const found = incompletenessIn(catalog, 'redis');
-        demandComplete(found, this.#taking.allowsIncomplete);
-        this.incomplete ??= found;
-        const standby = group === CATALOG_GROUP ? standbyTextOf(catalog, 'redis') : null;
-        if (standby !== null) progress.say(`note: ${standby}`);
-        return this.#writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
-      });
+      const lost = { wants: this.#wants, isLeftOut: true };
+      const job = await patiently(
+        { ...this.#taking, isOnlyRedis: true, lost },
+        async (snapshotOf) => {
+          const { pieces, time } = await snapshotOf(group);
+          const catalog = new CatalogScan();
+          const snapshot = await SpooledSnapshot.of(catalog.watch(pieces, group), group, scratch);
+          const found = incompletenessIn(catalog, 'redis');
+          demandComplete(found, this.#taking.allowsIncomplete);
+          this.incomplete ??= found;
+          const standby = group === CATALOG_GROUP ? standbyTextOf(catalog, 'redis') : null;
+          if (standby !== null) progress.say(`note: ${standby}`);
+          return this.#writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
+        },
+      );
       while (this.#pauses.advance(job).done !== true) {
         await this.#flush(write);
         progress.show(`exported ${this.exported} keys`, 0, 0);

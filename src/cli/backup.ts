@@ -25,6 +25,7 @@ import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
 import { accountOf } from '../transfer/account.ts';
+import { demandWhole } from '../transfer/failure.ts';
 import {
   chooseArchive,
   clusterOption,
@@ -92,6 +93,7 @@ export function register(program: Command): void {
       .addOption(plainOption())
       .option('--force', 'replace the backup file if it exists')
       .addOption(incompleteOption('back up a cluster that is being filled, or that has lost keys'))
+      .addOption(missingOption())
       .addOption(timeoutOption(TIMEOUT_MS)),
     withNodeFlags(add('follow', 'archive every write, for a restore to any moment', follow))
       .addOption(encryptToOption())
@@ -163,6 +165,7 @@ const create: Action = async (command, flags, progress) => {
       ? old.groups
       : [];
   const signal = stopSignal();
+  accountOf(progress).allow(flags.allowMissing);
   try {
     const taking = {
       earlier,
@@ -171,12 +174,14 @@ const create: Action = async (command, flags, progress) => {
       patienceMs: flags.timeout,
       signal,
       allowsIncomplete,
+      lost: { wants: null, isLeftOut: false },
     };
     const written = await takeFull({ place, name, origin: 'create', check }, taking);
     if (flags.allowPlain) await removeOutline(location);
     progress.print(escapeControls(writtenText(place.pathOf(name), written)));
     // A job of cron would mail every line on stderr.
     if (process.stderr.isTTY) progress.say(`the backup carries: ${BACKED_UP_PARTS.join(', ')}`);
+    demandWhole(progress, 'The file has all other values, and can be restored.');
   } catch (error) {
     if (error instanceof BackupError && error.code === 'BACKUP_DIVERGED') {
       throw keeping(setBackText(place.pathOf(name)));

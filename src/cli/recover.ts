@@ -68,7 +68,9 @@ export function register(program: Command): void {
 
 async function run(paths: string[], flags: Flags, progress: Progress): Promise<void> {
   // A run that only reports makes no copy, so it has no gap.
-  accountOf(progress).allow(flags.to === undefined ? ['latest writes'] : flags.allowMissing);
+  accountOf(progress).allow(
+    flags.to === undefined ? ['latest writes', 'keys'] : flags.allowMissing,
+  );
   const location = flags.to === undefined ? null : await locate(flags.to, flags);
   const folder = `${realPath(location?.place.pathOf('') ?? '/')}/`;
   const inside = paths.flatMap(directoriesIn).find((it) => folder.startsWith(`${realPath(it)}/`));

@@ -227,6 +227,8 @@ const FIRST_LEVELS = {
   completeSearches: 9,
   /** An entry says how far it may grow the store, so no burst of writes exceeds the memory, the disks or `maxmemory`. */
   ceilings: 9,
+  /** Members repair each other's damaged values one by one, and an entry declares a value lost if none has a good copy. */
+  valueRepair: 9,
 };
 
 /** The first feature level that has each capability. */

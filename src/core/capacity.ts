@@ -25,6 +25,8 @@ export interface Capacity {
   readonly coldReads: number;
   readonly blockingReads: number;
   readonly damagedFiles: number;
+  /** The values of which no member had a good copy. A node of an earlier version does not report it. */
+  readonly lostValues: number;
   /** The data that may be evicted. */
   readonly cacheBytes: number;
   /** The size at which the cache evicts. It is 0 if only `maxmemory` or the quota limits the cache. */

@@ -143,6 +143,8 @@ export const OPERATION = {
   ETCD: 20,
   /** Removes the keys that the leader has chosen (features/eviction/victims.ts). */
   EVICT: 24,
+  /** Declares a damaged value lost, because no member has a good copy (engine/cold/damage.ts). */
+  LOSE: 25,
   GET: 64,
   /** A transaction without writes. */
   READ: 68,
@@ -211,6 +213,11 @@ export const STATUS = {
   LIBRARY_STATE_CHANGED: 47,
   /** A write of etcd's API was refused. The value tells why. */
   ETCD_ERROR: 48,
+  /**
+   * The request needs a value that is lost, or a read needs one that is damaged. The row's value is a text that
+   * names it. If the row's revision is 1, the node refuses the read as UNAVAILABLE instead.
+   */
+  VALUE_DAMAGED: 49,
 } as const;
 
 export const DATABASES = 16;

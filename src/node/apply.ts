@@ -15,6 +15,8 @@
  * 8. A follower without clients may wait a moment for the effects of an entry's scripts (script-effects/).
  * 9. Entries wait while they would outrun the values that leave memory, also between their commands. A
  *    follower's entries wait for their cold values too (values/).
+ * 10. A job that has met a damaged value waits for its repair. If the replica gives up its state instead, the
+ *    entry's requests end as if a snapshot had covered it.
  */
 
 import { assert } from '../base/assert.ts';
@@ -26,7 +28,7 @@ import { failNode, requestHousekeeping } from './common.ts';
 import { nextFromDisk } from './entries/read-ahead.ts';
 import { beginReports } from './feeds/entries.ts';
 import { hasFollowerReads, runFollowerReads } from './forwarding/follower-reads.ts';
-import { answeringForwarded, noteNextEntry } from './forwarding/outcomes.ts';
+import { answeringForwarded, endTracking, noteNextEntry } from './forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from './group.ts';
 import { notePart, noteStage, readStopwatch } from './metrics/stages.ts';
 import { beginRetry, isRetryDue, retryNext } from './reads/expiring-reads.ts';
@@ -41,7 +43,7 @@ import { noteApplied } from './repair/hash-checks.ts';
 import { rebuildIfQuarantined } from './repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from './replication/feature-level.ts';
 import type { Answering } from './requests/replies.ts';
-import { answerAll, refuse } from './requests/replies.ts';
+import { answerAll, endUnknown, refuse } from './requests/replies.ts';
 import { resumeJob, stepStore } from './requests/store-jobs.ts';
 import { awaitsRecord } from './script-effects/follower.ts';
 import { endEffects } from './script-effects/step.ts';
@@ -84,7 +86,7 @@ export function applyCommitted(node: NodeState): void {
 }
 
 export function hasStoreWork(node: NodeState): boolean {
-  if (node.pausedJob !== null) return !awaitsSpill(node);
+  if (node.pausedJob !== null) return !awaitsSpill(node) && !awaitsRepair(node);
   for (const group of node.awake) if (hasJob(node, group)) return true;
   return false;
 }
@@ -93,14 +95,19 @@ export function hasStoreWork(node: NodeState): boolean {
 export const awaitsSpill = ({ values, pausedJob }: NodeState): boolean =>
   values.isBehind && pausedJob?.group.store.paused?.isBetweenCommands === true;
 
+/** Whether the paused job waits for a damaged value (rule 10). */
+export const awaitsRepair = ({ pausedJob }: NodeState): boolean =>
+  pausedJob !== null && pausedJob.group.store.slab.cold.awaited !== null;
+
 function hasJob(node: NodeState, group: Group): boolean {
   if (group.rebuild !== null) return false;
-  const { appliedIndex } = group.store;
+  const { appliedIndex, slab } = group.store;
   const isBehind = appliedIndex < group.applyThrough;
   const isDue = isBehind && (node.now >= group.effects.waitUntil || !awaitsRecord(node, group));
   const { values } = node;
   const mayApply = isDue && !(values.isActive && (values.isBehind || awaitsValues(node, group)));
-  if (mayApply && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
+  const isOpen = mayApply && !slab.cold.isChecking;
+  if (isOpen && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
     return true;
   const { stale, safe, expiring, retry } = group.readRounds;
   if (retry !== null || (group.routing.stream !== null && hasFollowerReads(group))) return true;
@@ -142,7 +149,7 @@ interface Applying {
   readonly group: Group;
   readonly entry: Uint8Array;
   /** The proposal that became the entry, and those that it has replaced. */
-  readonly ours: WaitingEntry | null;
+  ours: WaitingEntry | null;
   readonly lost: readonly WaitingEntry[];
   readonly forwarded: Answering | null;
   /** Where its results begin in the lanes. */
@@ -185,8 +192,39 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
 
 /** A function of its own, so that only a paused entry pays for the closure. */
 function pauseEntry(node: NodeState, applying: Applying): void {
+  const { cold } = applying.group.store.slab;
+  const end = (): void => (cold.givesUp ? abandonEntry : endEntry)(node, applying);
   node.running.isPaused = true;
-  node.pausedJob = { group: applying.group, since: node.now, end: () => endEntry(node, applying) };
+  node.pausedJob = {
+    group: applying.group,
+    since: node.now,
+    end,
+    timeOut: () => endOurs(node, applying),
+  };
+}
+
+/** The entry's own requests get no result from this node. */
+function endOurs(node: NodeState, applying: Applying): void {
+  const { ours } = applying;
+  applying.ours = null;
+  if (ours !== null) endUnknown(ours.writes);
+  if (ours?.reads) refuse(node, ours.reads.rows, 'UNAVAILABLE');
+}
+
+/** Rule 10. The store's rows and its state are incomplete, so nobody may see them. */
+function abandonEntry(node: NodeState, applying: Applying): void {
+  const { group, lost } = applying;
+  const { stream, journal, kept } = group.routing;
+  node.running.group = null;
+  node.running.entry = null;
+  endOurs(node, applying);
+  for (const other of lost) refuseWaiting(node, other);
+  if (stream !== null) endTracking(stream);
+  kept.restart(0);
+  journal.clear();
+  node.feeds.recorder.take();
+  node.effects.entry.isOn = false;
+  node.effects.entry.endEntry();
 }
 
 function endEntry(node: NodeState, applying: Applying): void {

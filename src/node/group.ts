@@ -5,6 +5,7 @@
  *                     ↘ reads requested (by id) → safe (by index) → answered
  */
 
+import type { Failure } from '../base/errors.ts';
 import {
   type GroupId,
   type LogIndex,
@@ -29,7 +30,13 @@ import type { Freshness } from './replication/freshness.ts';
 import type { HeldMessages } from './replication/held-messages.ts';
 import type { LogClock } from './replication/log-clock.ts';
 import type { Requester } from './requester.ts';
-import type { ReadBatchBuilder, ReadRows, Rows, WriteBatchBuilder } from './requests/batch.ts';
+import type {
+  ReadBatchBuilder,
+  ReadRows,
+  RoutedRequest,
+  Rows,
+  WriteBatchBuilder,
+} from './requests/batch.ts';
 import type { Route, Routing } from './route.ts';
 import type { GroupEffects } from './script-effects/state.ts';
 import type { GroupRoom } from './storage/room-reports.ts';
@@ -46,6 +53,8 @@ export interface Group {
   applyThrough: LogIndex;
   /** The cold values of the entries up to this index have been read ahead (values/prefetch.ts). */
   prefetchedIndex: number;
+  /** Returns the refusal of a write that needs a damaged value. It is null while no check is needed (values/admission.ts). */
+  damageOf: ((request: RoutedRequest) => Failure | null) | null;
   readonly logReads: GroupReads;
   readonly effects: GroupEffects;
   /** Null while it is in `node.awake`. */

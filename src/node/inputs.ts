@@ -70,6 +70,7 @@ import { hasDiskSpace, hasVoteSpace } from './storage/disk-space.ts';
 import { stepIdentity } from './storage/identity.ts';
 import { hasLogSpace, reservedBytes } from './storage/log-limits.ts';
 import { paceLoad } from './values/step.ts';
+import { isAboutValue, receiveAboutValue } from './values/supply.ts';
 import { taskCompleted } from './values/tasks.ts';
 import { receiveBackfill } from './watch/backfill.ts';
 
@@ -359,7 +360,8 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         receiveDirectory(node, view, from);
         break;
       case CHANNEL.REPAIR:
-        receiveRepair(node, view, from);
+        if (isAboutValue(view)) receiveAboutValue(node, group, view, from);
+        else receiveRepair(node, view, from);
         break;
       default:
         node.counters.badFrames++;

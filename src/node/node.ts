@@ -20,6 +20,7 @@ import { newSnapshotsOut } from '../core/snapshots/out.ts';
 import { LOG_START } from '../core/wal/flush.ts';
 import { newWalOut } from '../core/wal/state.ts';
 import { serverStatus } from './admin/server-status.ts';
+import { awaitsRepair } from './apply.ts';
 import { Cache } from './cache/state.ts';
 import { newLifecycle } from './charts/lifecycle.ts';
 import { Connections } from './clients/connection-table.ts';
@@ -266,7 +267,8 @@ export class Node implements NodeDriver {
     clearStoreOut(this.state.storeOut, this.state.pausedJob !== null);
     this.state.storeBudget.spent = 0;
     this.state.storeBudget.limit = this.state.config.turnWorkMax;
-    this.state.requestTimeout.beginTurn(now, this.state.pausedJob !== null);
+    const isInJob = this.state.pausedJob !== null && !awaitsRepair(this.state);
+    this.state.requestTimeout.beginTurn(now, isInJob);
     this.state.forwarded.clear();
     try {
       turn(this.state, now, wall, micros);

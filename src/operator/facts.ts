@@ -22,7 +22,7 @@ export type StepFacts = NodeFacts<'groups' | 'loading' | 'phase' | 'routes' | 'w
 export type ChangeFacts = HealthFacts &
   StepFacts &
   StoresView &
-  NodeFacts<'diskProgress' | 'effects' | 'entries' | 'setBack' | 'userWatch'>;
+  NodeFacts<'diskProgress' | 'effects' | 'entries' | 'setBack' | 'userWatch' | 'values'>;
 
 export type MemoryFacts = NodeFacts<
   'connections' | 'groups' | 'loading' | 'pubsub' | 'wal' | 'watch'

@@ -16,7 +16,9 @@
  * 7. A leader that has applied its whole log is free to propose an entry of its own.
  */
 
+import { NEVER } from '../../../src/base/units.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
+import { awaitsRepair } from '../../../src/node/apply.ts';
 import { holdsPatientRequests } from '../../../src/node/forwarding/patience.ts';
 import {
   type ForwardStream,
@@ -37,11 +39,12 @@ function awaitsRead({ groups }: NodeState, { store, raft, logReads }: Group): bo
   return groups.some((group) => group.logReads.awaitedBytes > 0);
 }
 
-/** The disk's completion of a batch of values, or of a read of one, causes a turn. A full disk is polled. */
+/** The disk's completion of a batch of values, or of a read of one, causes a turn. A full disk is polled, and a repair has a timer. */
 const awaitsValueFile = (node: NodeState, group: Group): boolean =>
   (node.values.isBehind && node.values.batches > 0) ||
   node.space.memory.isBlocked ||
-  awaitsValues(node, group);
+  awaitsValues(node, group) ||
+  ((awaitsRepair(node) || group.store.slab.cold.isChecking) && nodeDeadline(node) < NEVER);
 
 function mayAwaitEffects(node: NodeState, { effects, raft, routing, readRounds }: Group): boolean {
   const { stream } = routing;

@@ -16,7 +16,7 @@ import { liveKeys } from '../../../src/core/engine/totals.ts';
 import { isResumable } from '../../../src/core/protocol/state.ts';
 import { bytesBetween, lastIndex } from '../../../src/core/raft/log.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
-import { awaitsSpill } from '../../../src/node/apply.ts';
+import { awaitsRepair, awaitsSpill } from '../../../src/node/apply.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import type { NodeState } from '../../../src/node/state.ts';
@@ -110,7 +110,7 @@ function largestOf({ valueBytes, count }: ResultLane): number {
 
 function checkWaiting(node: NodeState): void {
   const { config, connections, pausedJob, now } = node;
-  const awaitsDisk = awaitsSpill(node) && node.values.batches > 0;
+  const awaitsDisk = (awaitsSpill(node) && node.values.batches > 0) || awaitsRepair(node);
   if (pausedJob !== null && !awaitsDisk && nodeDeadline(node) > now) {
     violate('liveness', `node ${config.id} sleeps with a paused job`);
   }

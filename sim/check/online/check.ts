@@ -85,8 +85,8 @@ export class OnlineCheck {
     this.#checkTransfer(group);
     if (hasStepped) this.#afterStep(replica, now);
     else checkUnchanged(replica.store);
-    if (isStateChecked && store.paused === null && isNewChain(replica, store))
-      checkState(replica, group);
+    const isWhole = store.paused === null && !store.slab.cold.givesUp;
+    if (isStateChecked && isWhole && isNewChain(replica, store)) checkState(replica, group);
   }
 
   #afterStep(replica: Replica, now: number): void {

@@ -87,8 +87,8 @@ const CLUSTER = {
   'value-awaited-by-entry': "A follower's next entry waited for its values.",
   'value-file-removed': 'A node removed a value file.',
   'value-damage-scrubbed': 'The scrub found a damaged value.',
-  'value-damage-read':
-    'A request met a value that was damaged or unreadable, and its node stopped.',
+  'value-damage-read': 'A read or an entry met a damaged value, and waited for its repair.',
+  'value-damage-repaired': 'A node replaced a damaged value by a good copy.',
   'stubs-loaded': 'A node started from a snapshot with stubs.',
   'snapshot-exported': 'A node made a snapshot with all values from one with stubs.',
   // clients

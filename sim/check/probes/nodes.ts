@@ -10,6 +10,7 @@ import { isJoint, sameMember } from '../../../src/core/members.ts';
 import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
 import type { HardState } from '../../../src/core/types.ts';
+import { awaitsRepair } from '../../../src/node/apply.ts';
 import type { Phase } from '../../../src/node/charts/lifecycle.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { awaitsRecord } from '../../../src/node/script-effects/follower.ts';
@@ -94,7 +95,9 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
 
 function observeValues(state: NodeState, probes: ProbeLedger): void {
   const { values, groups, loading } = state;
-  probes.sometimes('value-damage-scrubbed', values.damageFindings > 0);
+  probes.sometimes('value-damage-scrubbed', values.scrubFindings > 0);
+  probes.sometimes('value-damage-read', awaitsRepair(state));
+  probes.sometimes('value-damage-repaired', values.repairs > 0);
   for (const queue of values.held.values()) probes.sometimes('value-awaited', queue.length > 1);
   for (const { operation } of values.tasks) {
     const isRemoved = operation?.kind === 'remove' && operation.file.endsWith('.values');

@@ -1,55 +1,10 @@
 /** Values leave memory for files, and those files meet crashes, new members, damage and full disks. */
 import { expect, test } from 'vitest';
 import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
-import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import { startScenario } from '../directed.ts';
-import { bulk, type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
-
-const KNOBS = {
-  storeMemoryBytesMax: 1,
-  valueFileBytes: 32_768,
-  valueBatchBytes: 8_192,
-  valueSettleMs: 100,
-  trailingEntries: 0,
-};
-const JOBS = 200;
-
-const jobOf = (n: number): string => `job ${n} `.padEnd(600, `${n}`);
-const useAt = (scenario: Scenario, id: number) => memoryUseOf(scenario.state(id));
-const valueFiles = (scenario: Scenario, id: number) => scenario.files(id, '.values');
-const diskBytes = (scenario: Scenario, id: number): number =>
-  scenario.files(id, 'values-').reduce((sum, { file }) => sum + file.size(), 0);
-
-/** Starts a cluster, and waits until each node has all jobs of the list `queue` in files. */
-function withBacklog(nodes: number, knobs: object = {}) {
-  const scenario = startScenario(nodes, { ...KNOBS, ...knobs }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'v'));
-  const leader = scenario.awaitLeader();
-  const redis = new ScriptedRedisClient(scenario, leader);
-  for (let n = 0; n < JOBS; n += 20) {
-    redis.ask(['RPUSH', 'queue', ...Array.from({ length: 20 }, (_, at) => jobOf(n + at))]);
-  }
-  scenario.until(() => scenario.world.nodes.every((id) => useAt(scenario, id).coldValues === JOBS));
-  return { scenario, leader, redis };
-}
-
-type Backlog = ReturnType<typeof withBacklog>;
-
-function expectJobs(scenario: Scenario, id: number, first = 0): void {
-  const jobs = Array.from({ length: JOBS - first }, (_, n) => bulk(jobOf(first + n)));
-  const [reply] = new ScriptedRedisClient(scenario, id).ask('LRANGE queue 0 -1');
-  expect(reply).toBe(`*${jobs.length}\r\n${jobs.join('')}`);
-}
-
-/** Changes one byte of a job where it lies in a file. */
-function damageJob(scenario: Scenario, id: number, n: number): void {
-  for (const { file } of valueFiles(scenario, id)) {
-    const at = Buffer.from(file.durableBytes()).indexOf(jobOf(n));
-    if (at >= 0) file.damage(at + 300, 1, (bytes) => bytes.fill(0x21));
-  }
-}
+import { addCold, diskBytes, expectJobs, JOBS, jobOf, useAt, withBacklog } from './backlog.ts';
 
 test('a snapshot names the value files, and a node starts from both after a power cut', () => {
   const { scenario, redis } = withBacklog(1);
@@ -117,21 +72,6 @@ test('one old job in each file pins none of them, and a drained queue leaves no 
   scenario.finish();
 });
 
-test('the scrub finds a damaged value, and the follower rebuilds without a stop', () => {
-  const { scenario, leader } = withBacklog(3, { valueBatchBytes: 131_072 });
-  const follower = scenario.follower();
-  const state = scenario.state(follower);
-  damageJob(scenario, follower, 77);
-  scenario.until(() => state.groups[0]!.rebuild !== null);
-  scenario.until(() => state.groups[0]!.rebuild === null && state.groups[0]!.install.lastIndex > 0);
-  scenario.converge();
-  scenario.transfer(leader, follower);
-  scenario.until(() => scenario.leader() === follower);
-  expectJobs(scenario, follower);
-  expect(scenario.state(follower)).toBe(state);
-  scenario.finish();
-});
-
 test('an export outlasts a slow transfer, also if slices are rarer than its time to stay', () => {
   const snapshotSizes = { ...SNAPSHOT_SIZES, chunkBytesMax: 200, windowBytesMax: 200 };
   const { scenario, leader } = withBacklog(3, { reclaimMs: 300, snapshotSizes });
@@ -182,20 +122,6 @@ test('the exports of two snapshots with the same index both go after the backup'
   scenario.finish();
 });
 
-test('a damaged value is never served: its node stops, and rebuilds at its next start', () => {
-  const { scenario, leader, redis } = withBacklog(3, { valueSettleMs: 60_000 });
-  scenario.takeFirstSnapshot(leader);
-  const state = scenario.state(leader);
-  damageJob(scenario, leader, 0);
-  redis.send(['LPOP queue']);
-  scenario.until(() => state.failure !== null);
-  expect(state.failure!.code).toBe('VALUE_DAMAGED');
-  scenario.until(() => (scenario.replica(leader)?.install.lastIndex ?? 0) > 0);
-  scenario.converge();
-  scenario.until(() => scenario.files(leader, '.damaged').length === 0);
-  scenario.finish();
-});
-
 test('a request waits for its cold value while others go on, and followers read ahead', () => {
   const { scenario, leader, redis } = withBacklog(3);
   const { nodes } = scenario.world;
@@ -220,13 +146,6 @@ test('a request waits for its cold value while others go on, and followers read 
   scenario.finish();
 });
 
-/** Runs the writes, and waits until each node has so many values in files beside the jobs. */
-function addCold({ scenario, redis }: Backlog, count: number, ...writes: RedisCommand[]): void {
-  redis.ask(...writes);
-  const isCold = (id: number): boolean => useAt(scenario, id).coldValues === JOBS + count;
-  scenario.until(() => scenario.world.nodes.every(isCold));
-}
-
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
 const blockingReads = (scenario: Scenario): number[] =>
   scenario.world.nodes.map((id) => useAt(scenario, id).blockingReads);
@@ -243,7 +162,6 @@ test('a pipeline keeps its order while its cold values are read, at a leader and
   ]);
   const other = new ScriptedRedisClient(scenario, scenario.follower());
   expect(other.ask('GET k301', 'GET k302')).toEqual([bulk(jobOf(301)), bulk(jobOf(302))]);
-  // The leader gets these two together, and reads them ahead while their entry is committed.
   expect(other.ask('EXPIRE k303 100', 'APPEND k304 x')).toEqual([':1\r\n', ':601\r\n']);
   scenario.converge();
   expect(blockingReads(scenario)).toEqual([0, 0, 0]);

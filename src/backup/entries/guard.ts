@@ -6,6 +6,7 @@ import { entryCount, entryIndex, entryStamp } from '../../core/entry.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
 import { BackupError } from '../failure.ts';
+import { ValueNeeded } from '../replica-values.ts';
 import { entryNameText } from './names.ts';
 import { isWrite, type Omissions, withoutRequests } from './omissions.ts';
 import { markEntry } from './watchdog.ts';
@@ -31,8 +32,7 @@ export function replayEntry(
   try {
     return apply(edited);
   } catch (error) {
-    // A damaged value is no fault of the entry.
-    if (error instanceof BackupError) throw error;
+    if (error instanceof BackupError && !(error instanceof ValueNeeded)) throw error;
     const running = runningIn(state, edited);
     const isSkipped = skipped.some(({ ordinal }) => ordinal === running?.ordinal);
     const suspect = isSkipped ? null : running;
@@ -42,6 +42,8 @@ export function replayEntry(
       ? `Leave it out with ${skipFlag(state, entry, suspect)}, or stop there with ${stop}`
       : `No request of it is the cause, so stop there with ${stop}`;
     const what = entryText(state, entry, suspect);
+    if (error instanceof ValueNeeded)
+      throw new BackupError(error.code, `${what} needs ${error.detail}. ${advice}`);
     throw new BackupError('REPLAY_FAILED', `${what} fails with ${error}. ${advice}`);
   }
 }

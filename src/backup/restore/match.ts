@@ -24,6 +24,7 @@ import { BackupError, expecting } from '../failure.ts';
 import { admitState } from '../incomplete.ts';
 import { hasLargePair, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
+import { leaveOutLost, nameLost } from '../lost-values.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import {
@@ -108,7 +109,9 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
   const isByTime = group.before === undefined;
   const load = isByTime ? replicaAt : replicaBefore;
-  const state = settled(await load(plan.archive, group, progress));
+  const replica = await load(plan.archive, group, progress);
+  nameLost(replica.state, progress, wants);
+  const state = settled(leaveOutLost(replica));
   admitState(state, job, 'redis');
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }

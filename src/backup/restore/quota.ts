@@ -14,6 +14,7 @@ import { quotaMaxAt } from '../../core/settings.ts';
 import { CATALOG, SCRIPTS } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { itemsOf } from '../contents.ts';
+import { leaveOutLost } from '../lost-values.ts';
 import { replicaAt } from '../replica.ts';
 import { settled } from './settling.ts';
 import { type GroupStatus, type Job, ringIn } from './target.ts';
@@ -124,7 +125,9 @@ async function fullestBytes(job: Job, loaded: StoreState, status: GroupStatus) {
   let besideKeys = 0;
   for (const group of plan.groups) {
     const isLoaded = group.group === loaded.config.group;
-    const state = isLoaded ? loaded : settled(await replicaAt(plan.archive, group, progress));
+    const state = isLoaded
+      ? loaded
+      : settled(leaveOutLost(await replicaAt(plan.archive, group, progress)));
     for (const item of itemsOf(state, group.time, () => true, status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;

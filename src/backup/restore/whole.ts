@@ -38,6 +38,7 @@ import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { lostRules } from '../lost-rules.ts';
+import { leaveOutLost, nameLost } from '../lost-values.ts';
 import { shortId } from '../manifest.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
@@ -262,7 +263,9 @@ class WholeRestore {
 
   async #fillFrom(group: GroupPlan): Promise<void> {
     const { plan, progress, isDryRun } = this.#job;
-    const state = settled(await replicaAt(plan.archive, group, progress));
+    const replica = await replicaAt(plan.archive, group, progress);
+    nameLost(replica.state, progress);
+    const state = settled(leaveOutLost(replica));
     admitState(state, this.#job);
     const { time: now } = await this.#job.target.status(0);
     this.#demandFit(state);

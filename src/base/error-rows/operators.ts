@@ -140,8 +140,8 @@ export const NODES = {
   ),
   VALUE_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'A request needed a value that lies on disk, and its file is unreadable or damaged. The node has stopped rather than serve it.',
-    'Check the disk, and start the node again. With peers it fetches its state from the leader. If it stops again, replace its disk. For a single node, restore a backup.',
+    'The request needs a value that is damaged on disk, and no member has supplied a good copy. Other values are served.',
+    'Start any member that is down. Otherwise drop the value with DEL, HDEL, XDEL or LTRIM, or replace it with SET, HSET or LSET.',
   ),
   APPLY_FAILED: notApplied(
     EXIT.ERROR,

@@ -18,6 +18,8 @@ export function judgeCapacity(to: Diagnosis, { node, capacity }: Examination): v
   const { memoryBytes, coldBytes, coldReads, blockingReads, damagedFiles, limits } = capacity;
   if (damagedFiles > 0)
     to.find('VALUE_FILE_DAMAGED', node, `${damagedFiles} of its value files have a damaged value`);
+  if (capacity.lostValues > 0)
+    to.find('VALUE_LOST', node, `${capacity.lostValues} of its values are lost`);
   const { usedBytes, limitBytes } = limits.find(({ name }) => name === 'memory')!;
   if (usedBytes > FILL_WARNING * limitBytes) {
     const share = `${fillText(usedBytes / limitBytes)} of ${sizeText(limitBytes)}`;

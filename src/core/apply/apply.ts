@@ -17,6 +17,7 @@
  * 5. It pauses when the budget is spent, between commands or inside a transaction (step.ts).
  * 6. Short commands can bring long values back to memory. So while the store is far above its budget of
  *    memory, an entry pauses after each command, and values can leave meanwhile.
+ * 7. It also pauses at a damaged value, and runs that command again once the value is repaired (interruptions.ts).
  */
 
 import { assert } from '../../base/assert.ts';
@@ -64,6 +65,7 @@ import type { ResultLane } from '../results.ts';
 import { decodeFormation } from '../settings.ts';
 import { OPERATION, SESSION_WINDOW, STATUS } from '../types.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
+import { interrupt } from './interruptions.ts';
 import { ReadCursor } from './reads.ts';
 import { releaseKey } from './shortcuts/held-key.ts';
 import { isWellFormed } from './well-formed.ts';
@@ -75,18 +77,21 @@ const MOVES_PER_COMMAND = 2;
 /** One entry ages a session by at most the idle timeout divided by this number. */
 const ENTRIES_PER_IDLE_TIME = 4;
 
+/** The removal of expired keys has taken its revision, and waits for the value of its first key. */
+const NONE_EXPIRED_YET = -1;
+
 /** An entry that is being applied. */
 interface EntryRun extends Paused {
   readonly entry: Uint8Array;
   readonly header: EntryHeader;
-  readonly reads: ReadCursor | null;
+  reads: ReadCursor | null;
   readonly firstRow: number;
-  /** What the removal of expired keys had counted when it paused. 0: it has ended. */
+  /** What the removal of expired keys had counted when it paused, or NONE_EXPIRED_YET. 0: it has ended. */
   expired: number;
   /** The next command and its offset. */
   ordinal: number;
   at: number;
-  /** That command has begun. */
+  /** That command has begun. If no transaction is running, it was interrupted and starts again. */
   isInCommand: boolean;
   isBetweenCommands: boolean;
   /** The work on pages that follows the commands, once it has begun. */
@@ -133,7 +138,20 @@ export function applyEntry(
 }
 
 function resume(this: EntryRun, state: StoreState, out: StoreOut): void {
+  if (state.slab.cold.givesUp) giveUp(state, this);
   continueEntry(state, this, out);
+}
+
+/** Lets the entry end without its remaining work. The state is then wrong, so nobody hears of further changes. */
+function giveUp(state: StoreState, run: EntryRun): void {
+  state.history?.commit(state.revision);
+  state.changes = null;
+  state.history = null;
+  state.notifier = null;
+  run.reads = null;
+  run.expired = 0;
+  run.isInCommand = false;
+  run.ordinal = run.header.count;
 }
 
 /** Makes an entry that is paused between two commands skip its remaining ones. Only a tool's replica may do that. */
@@ -155,8 +173,9 @@ function reportTo(state: StoreState, out: StoreOut): void {
 function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
   const { header, reads } = run;
   run.isBetweenCommands = false;
-  if (run.expired > 0 && !state.budget.isSpent) run.expired = removeExpiredKeys(state, run.expired);
-  if (run.expired > 0) {
+  if (run.expired !== 0 && !state.budget.isSpent && state.slab.cold.awaited === null)
+    run.expired = removeExpiredKeys(state, run.expired);
+  if (run.expired !== 0) {
     state.paused = run;
     return;
   }
@@ -281,8 +300,15 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
       return false;
     }
     if (at < end && readCommand(entry, at, end, command)) {
-      applyCommand(state, entry, command, out.writes);
-      run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
+      const { revision } = state;
+      const { limit } = budget;
+      try {
+        applyCommand(state, entry, command, out.writes);
+        run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
+      } catch (error) {
+        run.isInCommand = !failCommand(state, error, out.writes, { revision, limit });
+        if (!run.isInCommand) cacheIfInSession(state, out.writes);
+      }
       if (run.isInCommand) return false;
       endCommand(state, run, out.writes);
     } else {
@@ -294,18 +320,41 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
   return hooks.derived?.isBehind !== true || hooks.derived.catchUp();
 }
 
-/** Goes on with a transaction. Returns whether it has ended. */
+/** Goes on with a transaction, or starts an interrupted command again. Returns whether it has ended. */
 function resumeCommand(state: StoreState, run: EntryRun, lane: ResultLane): boolean {
   const { command, transaction } = state.scratch;
-  resumeTransaction(state, lane);
-  run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
-  if (run.isInCommand) return false;
+  const before = { revision: state.revision, limit: state.budget.limit };
   readCommand(run.entry, run.at, run.entry.length, command);
-  if ((command.flags & COMMAND_FLAG.SESSION) !== 0) {
-    cacheResult(state, state.sessions.find(command.session)!, command.sequence, lane);
+  try {
+    // Its session has counted the first attempt.
+    if (transaction.progress.phase === PHASE.IDLE) execute(state, run.entry, command, lane);
+    else resumeTransaction(state, lane);
+    run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
+  } catch (error) {
+    run.isInCommand = !failCommand(state, error, lane, before);
   }
+  if (run.isInCommand) return false;
+  cacheIfInSession(state, lane);
   endCommand(state, run, lane);
   return true;
+}
+
+/** Rule 7. True: the command has failed, and its result is pushed. A command that has changed the state cannot be undone. */
+function failCommand(
+  state: StoreState,
+  error: unknown,
+  lane: ResultLane,
+  { revision, limit }: { readonly revision: number; readonly limit: number },
+): boolean {
+  const { operation } = state.scratch.command;
+  if (state.revision !== revision || operation > OPERATION.COMMANDS) throw error;
+  return interrupt(state, error, lane, { isRead: false, limit });
+}
+
+function cacheIfInSession(state: StoreState, lane: ResultLane): void {
+  const { flags, session, sequence } = state.scratch.command;
+  if ((flags & COMMAND_FLAG.SESSION) !== 0)
+    cacheResult(state, state.sessions.find(session)!, sequence, lane);
 }
 
 function endCommand(state: StoreState, run: EntryRun, lane: ResultLane): void {
@@ -425,7 +474,8 @@ function removeExpiredKeys(state: StoreState, removedBefore: number): number {
   const selected = state.table;
   const { derived, dependents } = state.hooks;
   const most = state.config.expiredPerEntryMax;
-  for (let removed = removedBefore; ;) {
+  let hasBegun = removedBefore !== 0;
+  for (let removed = Math.max(0, removedBefore); ;) {
     if (derived?.isBehind === true) {
       if (!derived.catchUp()) return removed;
       if (derived.isStepFull) break;
@@ -433,11 +483,16 @@ function removeExpiredKeys(state: StoreState, removedBefore: number): number {
     if (removed >= most) break;
     const table = firstToExpire(state);
     if (!hasPassed(table.earliestDeadline(), state.logTime)) break;
-    if (removed === 0 && hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);
-    if (removed === 0) derived?.beginStep();
+    if (!hasBegun && hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);
+    if (!hasBegun) derived?.beginStep();
+    hasBegun = true;
     state.table = table;
     table.locateRecord(table.firstToExpire());
     const fields = table.expiringHashes > 0 ? removeExpiredFields(state, most - removed) : 0;
+    if (fields === null) {
+      state.table = selected;
+      return removed || NONE_EXPIRED_YET;
+    }
     if (fields === 0) removeRecord(state, CHANGE.EXPIRE);
     removed += fields || 1 + (dependents?.release() ?? 0);
     state.budget.spent += WORK.KEY;

@@ -29,6 +29,8 @@ import {
   storeEdited,
   storeRecord,
 } from '../engine/changes.ts';
+import { loseValue } from '../engine/cold/damage.ts';
+import { decodeValueId, valueIdBytes } from '../engine/cold/value-id.ts';
 import { hasCapability, select } from '../engine/databases.ts';
 import { fitsEasily, judgeGrowth, pinnedBytesMax } from '../engine/quota/ceilings.ts';
 import { countedBytes } from '../engine/quota/margins.ts';
@@ -121,6 +123,9 @@ function executeSelected(
       return;
     case OPERATION.CLOCK:
       pushStatus(lane, setClockOffset(state, bytes, view));
+      return;
+    case OPERATION.LOSE:
+      pushStatus(lane, lose(state, bytes.subarray(view.valueAt, view.valueAt + view.valueBytes)));
       return;
     case OPERATION.OPEN_SESSION:
       if (view.valueBytes === 0) openSession(state, null, lane);
@@ -251,6 +256,13 @@ function setClockOffset(state: StoreState, bytes: Uint8Array, view: CommandView)
   const isOffset = view.valueBytes === 8 && isSafeU64(bytes, view.valueAt);
   if (!hasCapability(state, SINCE.clockOffset) || !isOffset) return STATUS.MALFORMED;
   state.clockOffset = getU64(bytes, view.valueAt);
+  return STATUS.OK;
+}
+
+function lose(state: StoreState, operand: Uint8Array): number {
+  const id = hasCapability(state, SINCE.valueRepair) ? decodeValueId(operand) : null;
+  if (id === null || valueIdBytes(id) !== operand.length) return STATUS.MALFORMED;
+  loseValue(state, id);
   return STATUS.OK;
 }
 

@@ -7,13 +7,14 @@
  * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
  *    words (transactions/words.ts).
  * 4. A long read may be POSTPONED (`Postponed` in engine/roles.ts).
+ * 5. A read that meets a damaged value pauses and starts again, or fails (interruptions.ts).
  *
  * An invalid read is MALFORMED.
  */
 
 import { WORK } from '../budget/budget.ts';
 import { SINCE } from '../capabilities.ts';
-import { COMMAND_FLAG, type CommandView, LABEL_BYTES, readCommand } from '../command.ts';
+import { COMMAND_FLAG, type CommandView, LABEL_BYTES, readCommand, sizeAt } from '../command.ts';
 import { hasCapability, hasLeaseClock, select } from '../engine/databases.ts';
 import type { Paused, ReadBatch, ReadTimes, StoreOut, StoreState } from '../engine/state.ts';
 import { addFirstKey } from '../engine/table/first-key.ts';
@@ -26,6 +27,7 @@ import { runTransaction } from '../engine/transactions/run.ts';
 import { resumeTransaction } from '../engine/transactions/words.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
+import { interrupt } from './interruptions.ts';
 import { runRequest } from './shortcuts/entrance.ts';
 import { releaseKey } from './shortcuts/held-key.ts';
 import { mgetWords, tryMget } from './shortcuts/mget.ts';
@@ -38,8 +40,9 @@ export class ReadCursor implements Paused {
   readonly #batch: ReadBatch;
   #next = 0;
   #at = 0;
-  /** The read before `#next` is a transaction that has paused. */
+  /** The read before `#next` has begun at this offset, and has not ended. Between steps, it is a transaction that has paused. */
   #isInRead = false;
+  #begunAt = 0;
 
   constructor(batch: ReadBatch) {
     this.#batch = batch;
@@ -48,11 +51,27 @@ export class ReadCursor implements Paused {
   /** Answers, from the current state, the reads that follow at most `ordinal` commands. */
   answerThrough(state: StoreState, ordinal: number, lane: ResultLane): boolean {
     const { count, ordinals } = this.#batch;
-    if (this.#isInRead && !this.#resume(state, lane)) return false;
-    while (this.#next < count && ordinals[this.#next]! <= ordinal) {
-      if (state.budget.isSpent || !this.#answerNext(state, lane)) return false;
+    for (const { limit } = state.budget; ;) {
+      try {
+        if (this.#isInRead && !this.#resume(state, lane)) return false;
+        while (this.#next < count && ordinals[this.#next]! <= ordinal) {
+          if (state.budget.isSpent || !this.#answerNext(state, lane)) return false;
+        }
+        return true;
+      } catch (error) {
+        if (!this.#fail(state, error, lane, limit)) return false;
+      }
     }
-    return true;
+  }
+
+  /** Rule 5. True: the running read has failed, and the next one may follow. */
+  #fail(state: StoreState, error: unknown, lane: ResultLane, limit: number): boolean {
+    const hasFailed = interrupt(state, error, lane, { isRead: true, limit });
+    if (this.#isInRead) [this.#next, this.#at] = [this.#next - 1, this.#begunAt];
+    this.#isInRead = false;
+    if (hasFailed) this.#at += sizeAt(this.#batch.bytes, this.#at);
+    if (hasFailed) this.#next++;
+    return hasFailed;
   }
 
   resume(state: StoreState, out: StoreOut): void {
@@ -60,9 +79,16 @@ export class ReadCursor implements Paused {
   }
 
   answerAll(state: StoreState, lane: ResultLane): boolean {
-    if (this.#isInRead && !this.#resume(state, lane)) return false;
+    const { limit } = state.budget;
     let isGoing = true;
-    while (isGoing && this.#next < this.#batch.count) isGoing = this.#answerSome(state, lane);
+    while (isGoing && (this.#isInRead || this.#next < this.#batch.count)) {
+      try {
+        if (!this.#isInRead) isGoing = this.#answerSome(state, lane);
+        else if (!this.#resume(state, lane)) return false;
+      } catch (error) {
+        isGoing = this.#fail(state, error, lane, limit);
+      }
+    }
     releaseKey(state);
     state.table.ahead.reset();
     endBatch(state);
@@ -131,6 +157,8 @@ export class ReadCursor implements Paused {
       lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
       return true;
     }
+    this.#isInRead = true;
+    this.#begunAt = this.#at;
     this.#at += read.size;
     state.budget.spent += read.size;
     answer(state, bytes, lane);

@@ -15,6 +15,7 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
+import { restoreValue } from '../engine/cold/damage.ts';
 import { restoreWanted } from '../engine/cold/spill.ts';
 import {
   abortLoad,
@@ -26,7 +27,13 @@ import {
   takeSlice,
   vacate,
 } from '../engine/snapshot/step.ts';
-import { maySpill, type StoreEvent, type StoreOut, type StoreState } from '../engine/state.ts';
+import {
+  mayRepair,
+  maySpill,
+  type StoreEvent,
+  type StoreOut,
+  type StoreState,
+} from '../engine/state.ts';
 import { doBackground, hasReclaimable } from '../engine/table/reclaim.ts';
 import { applyEntry } from './apply.ts';
 import { checkStore } from './check.ts';
@@ -95,6 +102,10 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
     case 'adopt':
       assert(maySpill(state), 'internal', 'values leave in the middle of a command');
       event.batch.adopt(state, event.itemsMax);
+      return;
+    case 'repair':
+      assert(mayRepair(state), 'internal', 'a value is repaired in the middle of a command');
+      restoreValue(state, event.id, event.value);
       return;
     case 'restore-wanted':
       restoreWanted(state);

@@ -31,6 +31,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR | AFTER_POP | TICKET | RECORDS_JOB;
   table[OPERATION.CLOCK] = 0;
   table[OPERATION.EVICT] = 0;
+  table[OPERATION.LOSE] = 0;
   table[OPERATION.ETCD] = 0;
   table[OPERATION.OPEN_SESSION] = 0;
   table[OPERATION.CLOSE_SESSION] = SESSION;
@@ -64,6 +65,7 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
       return keyBytes === 0 || keyBytes === LABEL_BYTES;
     case OPERATION.CLOCK:
     case OPERATION.EVICT:
+    case OPERATION.LOSE:
     case OPERATION.TRANSACTION:
     case OPERATION.SETTINGS:
       return keyBytes === 0;

@@ -5,6 +5,7 @@
  * key. If it has a field left, it is stored again instead of being removed.
  */
 import { assert } from '../../base/assert.ts';
+import { awaitValue } from './cold/damage.ts';
 import { FIELDS_EXPIRED } from './key-events.ts';
 import type { StoreState } from './state.ts';
 import { HEAD_ONLY, hasPassed, readRecord } from './table/record.ts';
@@ -15,9 +16,10 @@ const NAME_BYTES_PER_KEY = 1024;
 
 /**
  * Removes fields of the record located last, until they count as `most` keys. Returns what they
- * count. 0: the whole key has expired, and nothing has happened. The caller has advanced the revision.
+ * count. 0: nothing has happened, because the whole key has expired or its fields are lost. Null: the store
+ * waits for a damaged value. The caller has advanced the revision.
  */
-export function removeExpiredFields(state: StoreState, most: number): number {
+export function removeExpiredFields(state: StoreState, most: number): number | null {
   const { table, slab, notifier } = state;
   const { record, transaction } = state.scratch;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
@@ -28,11 +30,19 @@ export function removeExpiredFields(state: StoreState, most: number): number {
   state.notifier = null;
   draft.begin(state);
   draft.revision = state.revision;
-  const key = draft.find(name, 0, name.length, table.database);
-  const fields = draft.collections.of(key).withDeadlines();
+  const key = draft.find(name, 0, name.length, table.database, HEAD_ONLY);
   let removed = 0;
-  while (removed < most && fields.expiredCount > 0) {
-    removed += 1 + Math.floor(fields.removeExpired() / NAME_BYTES_PER_KEY);
+  try {
+    const fields = draft.collections.of(key).withDeadlines();
+    while (removed < most && fields.expiredCount > 0) {
+      removed += 1 + Math.floor(fields.removeExpired() / NAME_BYTES_PER_KEY);
+    }
+  } catch (error) {
+    draft.end();
+    state.notifier = notifier;
+    if (awaitValue(state, error)) return null;
+    table.locate(name, 0, name.length);
+    return 0;
   }
   assert(
     removed > 0 && commit(state, draft),

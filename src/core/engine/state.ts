@@ -17,6 +17,7 @@ import { type Headroom, ResultLane } from '../results.ts';
 import { TX_WORK_BYTES_MAX } from '../transaction.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
+import type { ValueId } from './cold/value-id.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import type { Fence } from './fence.ts';
@@ -118,6 +119,8 @@ export type StoreEvent =
   | { readonly kind: 'load-abort' }
   /** Gives the next records of a durable batch their stubs (cold/spill.ts). */
   | { readonly kind: 'adopt'; readonly batch: DurableBatch; readonly itemsMax: number }
+  /** Replaces the stub of a damaged value by these bytes (cold/damage.ts). */
+  | { readonly kind: 'repair'; readonly id: ValueId; readonly value: Uint8Array }
   /** Brings back the cold values that were read twice. */
   | { readonly kind: 'restore-wanted' }
   /** Runs a slice of background work. `budget` is roughly a number of records. */
@@ -212,6 +215,10 @@ export interface Paused {
 /** Whether values may leave memory now. */
 export const maySpill = ({ paused }: StoreState): boolean =>
   paused === null || paused.isBetweenCommands;
+
+/** Whether records may be looked at, and a damaged value be replaced. No other record may move while the store waits for one. */
+export const mayRepair = (state: StoreState): boolean =>
+  maySpill(state) || state.slab.cold.awaited !== null;
 
 /** A table being freed. Shards before `shard`, and slots from `slot` on, are already free. */
 export interface RetiredTable {

@@ -15,7 +15,7 @@
 import { putU16BE, putU32BE, putU64BE } from '../../base/bytes.ts';
 import type { Outcome } from '../../base/error-rows/row.ts';
 import { ERROR_CODES, type ErrorCode, errorRow } from '../../base/errors.ts';
-import { encodeUtf8 } from '../../base/text.ts';
+import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { statusCode } from '../commands/failures.ts';
 import type { Headroom, ResultLane } from '../results.ts';
 import { KEY_BYTES_MAX, SESSION_WINDOW, STATUS, VALUE_BYTES_MAX } from '../types.ts';
@@ -55,7 +55,12 @@ export function newReplyView() {
 export function writeResult(writer: FrameWriter, reply: ReplyView): void {
   if (isAnswer(reply.status) && isTyped(reply.command, reply.flags)) writeTyped(writer, reply);
   else if (reply.status <= STATUS.NOT_FOUND) writePlain(writer, reply);
-  else writeFailure(writer, reply, { code: statusCode(reply.status), detail: null });
+  else writeFailure(writer, reply, { code: statusCode(reply.status), detail: detailOf(reply) });
+}
+
+function detailOf({ status, source, valueAt, valueBytes }: ReplyView): string | null {
+  const isNamed = status === STATUS.VALUE_DAMAGED && valueBytes > 0;
+  return isNamed ? decodeUtf8(source, valueAt, valueAt + valueBytes) : null;
 }
 
 const isAnswer = (status: number): boolean => status <= STATUS.CONDITION_FAILED;

@@ -12,8 +12,11 @@
  *   7 POSITIONS         0 u32 nonce · 4 u32 seen nonce · 8 found · 24 synced · 40 seen;
  *                       each position is a u64 segment and a u64 offset
  *   8 MEMORY            0 u64 level, 0 to 3 (node/storage/memory-room.ts) · 8 u64 memory for a request
+ *  12 WANT_VALUE        the id of a value (engine/cold/value-id.ts)
+ *  13 VALUE             0 u64 a VERDICT · 8 u64 the sender's applied index, or 0 while it is rebuilt
+ *                       16 the id · with COPY, the value
  *
- * For types 4 and 5 the message head names the group. Decoders return null for invalid input.
+ * For types 4, 5, 12 and 13 the message head names the group. Decoders return null for invalid input.
  */
 import { concatBytes, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
@@ -29,6 +32,8 @@ export const REPAIR_TYPE = {
   POSITIONS: 7,
   MEMORY: 8,
   ROOM: 9,
+  WANT_VALUE: 12,
+  VALUE: 13,
 } as const;
 /** Rows of one WANT. */
 export const WANTED_MAX = 512;
@@ -113,6 +118,33 @@ export function decodeMemory(bytes: Uint8Array): MemoryReport | null {
   const level = decodeIndex(bytes.subarray(0, HEAD_BYTES));
   const requestMemoryBytes = decodeIndex(bytes.subarray(HEAD_BYTES));
   return level === null || requestMemoryBytes === null ? null : { level, requestMemoryBytes };
+}
+
+/** What a member says of a value that another has asked for. */
+export const VERDICT = {
+  COPY: 0,
+  /** Its own copy is damaged or lost, or it has none and applies no entries. */
+  NO_COPY: 1,
+  /** It has no such record at its applied index. */
+  ABSENT: 2,
+  /** It may have a copy later: its read has failed, or it is receiving a snapshot. */
+  UNKNOWN: 3,
+} as const;
+export const VERDICT_BYTES = 2 * HEAD_BYTES;
+
+export interface Verdict {
+  readonly verdict: number;
+  readonly appliedIndex: LogIndex;
+}
+
+export const encodeVerdict = ({ verdict, appliedIndex }: Verdict): Uint8Array =>
+  concatBytes([encodeIndex(verdict as LogIndex), encodeIndex(appliedIndex)]);
+
+/** Decodes the start of a VALUE. */
+export function decodeVerdict(bytes: Uint8Array): Verdict | null {
+  const verdict = decodeIndex(bytes.subarray(0, HEAD_BYTES));
+  const appliedIndex = decodeIndex(bytes.subarray(HEAD_BYTES, VERDICT_BYTES));
+  return verdict === null || appliedIndex === null ? null : { verdict, appliedIndex };
 }
 
 /** A place in a node's write-ahead log. */

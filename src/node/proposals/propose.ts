@@ -39,6 +39,11 @@ import type { ProposalsView, ProposingView } from './view.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function addToBatch(node: ProposingView, group: Group, request: RoutedRequest): void {
+  const damaged = group.damageOf === null ? null : group.damageOf(request);
+  if (damaged !== null) {
+    request.requester.refuse(request.slot, damaged.code, damaged.detail);
+    return;
+  }
   const code = refusalOf(node, group, request);
   const isFull = code === 'MEMORY_FULL' || code === 'DISK_FULL';
   if (code === null) appendToBatch(node, group, request);

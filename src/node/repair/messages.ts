@@ -79,6 +79,10 @@ export function receiveRepair(node: RepairView, view: PeerFrameView, from: Membe
       else if (peerFrameToStore(view) === node.self!.store) receivePositions(node, from, positions);
       break;
     }
+    case REPAIR_TYPE.WANT_VALUE:
+    case REPAIR_TYPE.VALUE:
+      // Only a node that serves takes them (values/supply.ts).
+      break;
     default:
       node.counters.badFrames++;
   }

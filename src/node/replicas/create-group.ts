@@ -174,6 +174,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     hashes,
     applyThrough: raft.appliedIndex,
     prefetchedIndex: 0,
+    damageOf: null,
     logReads: new GroupReads(),
     effects: new GroupEffects(),
     sleep: null,

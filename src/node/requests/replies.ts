@@ -1,6 +1,7 @@
 /** Replies to requesters: client connections, and peers that forwarded requests. */
 
 import type { ErrorCode } from '../../base/errors.ts';
+import { decodeUtf8 } from '../../base/text.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { ReadBatch } from '../../core/engine/state.ts';
 import type { ResultLane } from '../../core/results.ts';
@@ -32,6 +33,15 @@ export function answerRow(
 ): void {
   if (lane.isShort(first + row) && !tryDropValue(node, lane, first + row)) {
     refuseOne(node, requester[row]!, slot[row]!, 'OVERLOADED');
+  } else if (
+    lane.status[first + row] === STATUS.VALUE_DAMAGED &&
+    lane.revision[first + row] === 1
+  ) {
+    requester[row]!.refuse(
+      slot[row]!,
+      'UNAVAILABLE',
+      `${decodeUtf8(lane.value(first + row))} is being repaired`,
+    );
   } else requester[row]!.complete(slot[row]!, lane, first + row);
 }
 

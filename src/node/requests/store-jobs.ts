@@ -20,6 +20,8 @@ export interface PausedJob {
   readonly since: Millis;
   /** Answers the job's requests. */
   readonly end: () => void;
+  /** Ends the requests of an entry that has waited too long for a damaged value. */
+  readonly timeOut?: () => void;
 }
 
 const RESUME = { kind: 'resume' } as const;

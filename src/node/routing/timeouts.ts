@@ -28,6 +28,9 @@ export function expireRequests(node: RoutingView): void {
   node.requestTimeout.sweep();
   const before = node.now - node.requestTimeout.patienceMs();
   for (const group of node.groups) expireGroup(node, group, before);
+  const { pausedJob: job } = node;
+  if (job !== null && job.since < before && job.group.store.slab.cold.awaited !== null)
+    job.timeOut?.();
   for (const route of node.routes) expireParked(node, route, before);
   expireForwards(node, before);
   sweepDirectory(node);

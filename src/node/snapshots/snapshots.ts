@@ -7,7 +7,8 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, logIndex, millis, ZERO_INDEX } from '../../base/units.ts';
-import { type DiskCompletion, valueFilePrefix } from '../../core/disk.ts';
+import type { DiskCompletion } from '../../core/disk.ts';
+import { DamagedValue } from '../../core/engine/cold/values.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { storedBytes } from '../../core/engine/totals.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
@@ -125,15 +126,17 @@ function feedStore(
 function endLoad(node: SnapshotsView, state: StoreState): Failure | null {
   node.storeOut.failed = null;
   node.storeOut.loaded = null;
-  stepStore(node, state, { kind: 'load-end' });
+  try {
+    stepStore(node, state, { kind: 'load-end' });
+  } catch (error) {
+    // An index reads some of its own values when it is loaded.
+    if (!(error instanceof DamagedValue)) throw error;
+    return { code: 'SNAPSHOT_DAMAGED', detail: error.message };
+  }
   const fault = node.storeOut.failed;
   if (fault === null) return null;
   if (fault === 'TOO_NEW') return TOO_NEW;
   if (fault === 'UNKNOWN_TYPE') return UNKNOWN_TYPE;
-  if (fault === 'LACKS_VALUES') {
-    const detail = `the snapshot of group ${state.config.group} needs a file ${valueFilePrefix(state.config.group)}*.values that is missing, cut short, or marked by a file *.damaged`;
-    return { code: 'SNAPSHOT_DAMAGED', detail };
-  }
   // Only a file that has passed its CRC check gets here.
   const detail =
     `the snapshot of group ${state.config.group} is on disk as it was written, but does not load (${fault}). ` +

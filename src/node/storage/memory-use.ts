@@ -16,8 +16,9 @@ export interface MemoryUse {
   readonly coldReads: number;
   /** Those of the cold reads that were not prefetched, so that the node has waited for the file. */
   readonly blockingReads: number;
-  /** The value files in which the scrub has found a damaged value, and which no rebuild has replaced yet. */
+  /** The value files with a damaged value that is not repaired yet, and the values that are lost. */
   readonly damagedFiles: number;
+  readonly lostValues: number;
   /** The stores are above their budget, and no value can leave: none is left, or the disk or the feature level forbids it. */
   readonly isExhausted: boolean;
 }
@@ -30,6 +31,7 @@ const NOTHING = {
   coldReads: 0,
   blockingReads: 0,
   damagedFiles: 0,
+  lostValues: 0,
 };
 
 export function memoryUseOf({ groups }: CommonView): MemoryUse {
@@ -43,6 +45,7 @@ export function memoryUseOf({ groups }: CommonView): MemoryUse {
     use.coldReads += cold.reads;
     use.blockingReads += cold.blockingReads;
     use.damagedFiles += cold.damagedFiles;
+    use.lostValues += cold.lost;
   }
   const isStuck = groups.every(({ store }) => store.slab.cold.isStuck);
   return { ...use, isExhausted: isStuck && use.memoryBytes > 0 };

@@ -4,7 +4,8 @@
  * 1. The export is a file of its own, which nothing depends on. It is removed at a start, and when
  *    nobody has read it for a while. Its snapshot is pinned as long.
  * 2. It is abandoned before it takes the disk space that the log and the next snapshot need.
- * 3. If it meets damage, the node takes another snapshot and scrubs the file.
+ * 3. If it meets damage, the node takes another snapshot and scrubs the file. No export begins while a value
+ *    is damaged, so the node first repairs its own.
  */
 import { crc32c } from '../../base/crc32c.ts';
 import { ZERO_INDEX } from '../../base/units.ts';
@@ -39,6 +40,7 @@ export function serveExports(node: ValuesView, group: Group, replica: Replica): 
   saving.exportIndex = ZERO_INDEX;
   if (file?.status !== 'whole' || fullFileOf(file) !== null || node.now < replica.exportAt) return;
   if ([...replica.exports].some(({ exported }) => exported === null)) return;
+  if (store.slab.cold.damaged.size > 0) return;
   if (spareDiskBytes(node) < storedBytes(store) + coldBytes(store)) return;
   startTask(node, replica, keepExported(node, group, replica, file));
 }
@@ -56,7 +58,7 @@ function* keepExported(
   const header = yield* writeExport(node, replica, file, name);
   if (typeof header === 'string') {
     const { files: valueFiles } = group.store.slab.cold;
-    replica.suspect = [...valueFiles.values()].find((it) => it.name === header) ?? null;
+    for (const each of valueFiles.values()) if (each.name === header) replica.suspects.add(each);
     if (files.files.includes(file)) stepFiles(node, group, { kind: 'unexportable', file });
   } else if (header !== null) {
     stepFiles(node, group, { kind: 'exported', file, exported: { name, header } });

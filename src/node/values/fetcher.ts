@@ -2,19 +2,30 @@
  * Reads the cold values of a request's keys, and of the cells that its words name, before it needs them.
  *
  * It is all a hint, with limits. What it misses, such as the elements that LREM visits or a key that a
- * script did not name, the store reads by itself (core/engine/cold/values.ts).
+ * script did not name, the store reads by itself (core/engine/cold/values.ts). It checks what it reads, so that
+ * damage shows before a write is logged (admission.ts).
  */
+
+import { equalBytes } from '../../base/bytes.ts';
 import { accessOf } from '../../core/access/check.ts';
 import { ACCESS } from '../../core/access/rights.ts';
 import { type CommandView, readCommand } from '../../core/command.ts';
-import type { Arguments } from '../../core/commands/arguments.ts';
-import type { Collection } from '../../core/commands/collection.ts';
+import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
+import { passCells } from '../../core/commands/cells/words.ts';
+import { type Collection, TYPE } from '../../core/commands/collection.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
 import { nameOfType } from '../../core/commands/value-types.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
 import { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
-import { storedBytesOf } from '../../core/engine/cold/file-format.ts';
-import { idOfPlace } from '../../core/engine/cold/values.ts';
+import { noteDamage } from '../../core/engine/cold/damage.ts';
+import {
+  checkStored,
+  LOST_FILE,
+  type Place,
+  storedBytesOf,
+} from '../../core/engine/cold/file-format.ts';
+import type { KeyName } from '../../core/engine/cold/value-id.ts';
+import { type Damage, holdsValue, idOfPlace } from '../../core/engine/cold/values.ts';
 import { HAS_FIELD_DEADLINES, TYPED } from '../../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import {
@@ -26,7 +37,8 @@ import {
 } from '../../core/engine/table/record.ts';
 import { NEEDS_NO_VALUE } from '../../core/engine/transactions/run.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
-import { isCommandList, isTransaction, OPERATION } from '../../core/types.ts';
+import { isCommandList, isTransaction, OPERATION, PAGES } from '../../core/types.ts';
+import { requestHousekeeping } from '../common.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { RequestVisitor } from '../requests/summary.ts';
 import type { Prefetch } from './state.ts';
@@ -38,7 +50,12 @@ const KEPT_MS = 500;
 export const READS_MAX = 256;
 /** The bytes that are being read, and those that wait for their requests. */
 const BYTES_MAX = 32 * 1024 * 1024;
+/** A turn reads so much at once, and each read counts as at least the second number. */
+const READ_NOW_BYTES = { MAX: 16 * 1024 * 1024, EACH: 4096 } as const;
+/** A store remembers so many pops that are not applied yet. */
+const TAKES_MAX = 4096;
 const PENDING = new Uint8Array(0);
+const INVALID = new Uint8Array(0);
 /** It holds nothing between calls. */
 const RECORD = newRecordView();
 
@@ -49,16 +66,25 @@ interface Use {
   readonly word: number;
 }
 
-/** Starts the reads for the requests that it is shown. The store must have no paused job. */
+/** Whether a fetcher starts reads, looks only for known damage, or also waits for what was not read ahead. */
+type Way = 'read ahead' | 'known' | 'read now';
+
+/** Finds the cold values of the requests that it is shown. While the store has a paused job, it finds no cells. */
 export class Fetcher implements RequestVisitor {
   /** The reads that those requests wait for. */
   readonly awaited: Prefetch[] = [];
   /** A limit has kept it from starting a read. */
   lacksRoom = false;
+  /** A damaged value that they need, and if possible one that is overdue. */
+  damage: Damage | null = null;
+  /** For the way 'read now': the index of the entry that the requests are about to join. */
+  nextIndex = 0;
+  readonly #way: Way;
   readonly #node: PrefetchView;
   readonly #store: StoreState;
 
-  constructor(node: PrefetchView, store: StoreState) {
+  constructor(node: PrefetchView, store: StoreState, way: Way = 'read ahead') {
+    this.#way = way;
     this.#node = node;
     this.#store = store;
   }
@@ -100,49 +126,127 @@ export class Fetcher implements RequestVisitor {
   #key(database: number, source: Uint8Array, at: number, bytes: number, use: Use | null = null) {
     const table = this.#store.tables.find((each) => each.database === database);
     if (!table?.locate(source, at, at + bytes)) return;
-    this.#record(table.address);
-    if (use !== null && RECORD.isTyped) this.#cells(use);
+    this.#record(table.address, database);
+    const { paused, slab } = this.#store;
+    const { isTyped } = RECORD;
+    const name = isTyped ? { database, key: source.subarray(at, at + bytes) } : null;
+    if (name !== null && use !== null && paused === null) this.#cells(use, name);
+    if (name !== null && this.#way !== 'read ahead' && slab.cold.damaged.size > 0)
+      this.#elementsOf(name);
     RECORD.bytes = PENDING;
   }
 
+  /** A write may meet any element of its collection. */
+  #elementsOf({ database, key }: KeyName): void {
+    for (const damage of this.#store.slab.cold.damaged.values()) {
+      const { owner, isOverdue } = damage;
+      const isRefused = isOverdue || this.#way === 'read now';
+      if (isRefused && owner?.database === database && equalBytes(owner.key, key))
+        this.damage = damage;
+    }
+  }
+
   /** Reads the cells of the collection in RECORD that the command needs. */
-  #cells({ command, args, word }: Use): void {
+  #cells({ command, args, word }: Use, owner: KeyName): void {
     const { bytes, valueAt } = RECORD;
     const hasTrees = (bytes[valueAt + TYPED.TREES]! & ~HAS_FIELD_DEADLINES) !== 0;
     if (!hasTrees || nameOfType(bytes[valueAt]!) !== command.group) return;
     const { cellsAhead } = this.#node.values;
     const ahead = cellsAhead.get(this.#store) ?? new CellsAhead(this.#store);
     cellsAhead.set(this.#store, ahead);
-    const walk = (collection: Collection) => command.cellsAhead!(collection, args, word);
-    for (const address of ahead.blobsOf(RECORD, walk)) this.#record(address);
+    const walk = (collection: Collection): void => {
+      command.cellsAhead!(collection, args, word);
+      if (this.#way === 'read now' && command.group !== 'hash' && ahead.cells > 0)
+        this.#passTaken(collection, `${owner.database} ${latin1(owner.key)}`, ahead.cells);
+    };
+    for (const address of ahead.blobsOf(RECORD, walk)) {
+      const damage = this.#record(address, PAGES);
+      if (damage !== null) damage.owner ??= { ...owner, key: owner.key.slice() };
+    }
   }
 
-  /** Decodes the record into RECORD, and reads its value if it is a stub. */
-  #record(address: number): void {
+  /** Pops that are not applied yet will take the cells that this one has seen. So it also passes those that it will get. */
+  #passTaken({ cells, type }: Collection, name: string, count: number): void {
+    const { values } = this.#node;
+    const store = this.#store;
+    const takes = (values.takes.get(store) ?? []).filter(({ index }) => index > store.appliedIndex);
+    const taken = takes.reduce((sum, it) => sum + (it.name === name ? it.count : 0), 0);
+    if (takes.length < TAKES_MAX) takes.push({ index: this.nextIndex, name, count });
+    values.takes.set(store, takes);
+    const isDown = type.code === TYPE.LIST && cells.rank === cells.count - count;
+    const rank = isDown ? cells.count - 1 - taken : cells.rank + 1 - count + taken;
+    if (taken > 0) passCells(cells, { rank, count, isDown });
+  }
+
+  /** Decodes the record into RECORD, and reads its value if it is a stub. Returns its damage, if that is known by now. */
+  #record(address: number, database: number): Damage | null {
     const { slab } = this.#store;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), RECORD, HEAD_ONLY);
-    if (RECORD.isCold) this.#read(fileOfStub(RECORD), offsetOfStub(RECORD), storedBytesOf(RECORD));
+    if (!RECORD.isCold || fileOfStub(RECORD) === LOST_FILE) return null;
+    const place = { file: fileOfStub(RECORD), offset: offsetOfStub(RECORD) };
+    const id = idOfPlace(place.file, place.offset);
+    const early = slab.cold.prefetched.get(id);
+    const isUnread = this.#way === 'read now' && (early === undefined || early === PENDING);
+    if (early === INVALID || slab.cold.damaged.has(id) || (isUnread && !this.#readNow(place)))
+      return this.#noteDamage(database);
+    if (this.#way === 'read ahead') this.#read(place);
+    return null;
   }
 
-  #read(number: number, offset: number, length: number): void {
-    const { values, diskRouter, now } = this.#node;
+  #noteDamage(database: number): Damage {
+    const damage = noteDamage(this.#store, RECORD, database);
+    if (this.damage?.isOverdue !== true) this.damage = damage;
+    if (damage.isOverdue) return damage;
+    this.#node.values.isUrgent = true;
+    requestHousekeeping(this.#node);
+    return damage;
+  }
+
+  /** False: the value of the stub in RECORD is damaged. Otherwise it is kept for its entry. */
+  #readNow(place: Place): boolean {
+    const { values, now } = this.#node;
     const { cold } = this.#store.slab;
-    const id = idOfPlace(number, offset);
+    if (values.readNow.at !== now) Object.assign(values.readNow, { at: now, bytes: 0 });
+    if (values.readNow.bytes >= READ_NOW_BYTES.MAX) return true;
+    const [{ name }, item] = [cold.files.get(place.file)!, new Uint8Array(storedBytesOf(RECORD))];
+    const isRight = () => cold.readNow!(name, place.offset, item) && holdsValue(item, RECORD);
+    values.readNow.bytes += Math.max(item.length, READ_NOW_BYTES.EACH);
+    if (!isRight() && !isRight()) return false;
+    cold.blockingReads++;
+    const prefetch = this.#newPrefetch(place);
+    if (cold.prefetched.has(prefetch.id) || !hasRoomFor(this.#node, item.length)) return true;
+    cold.prefetched.set(prefetch.id, item);
+    values.prefetched.add(prefetch);
+    values.prefetchedBytes += item.length;
+    return true;
+  }
+
+  /** For the stub in RECORD. */
+  #newPrefetch(place: Place): Prefetch {
+    const { cold } = this.#store.slab;
+    const [id, length] = [idOfPlace(place.file, place.offset), storedBytesOf(RECORD)];
+    const since = this.#node.now;
+    return { cold, id, place, length, since, isDone: false, isInvalid: false, entryIndex: 0 };
+  }
+
+  #read(place: Place): void {
+    const { values, diskRouter } = this.#node;
+    const prefetch = this.#newPrefetch(place);
+    const { cold, id, length } = prefetch;
     const known = cold.prefetched.get(id);
     if (known === PENDING)
       this.awaited.push(values.reads.values().find((it) => it.id === id && it.cold === cold)!);
     if (known !== undefined) return;
     this.lacksRoom ||= values.reads.size >= READS_MAX || !hasRoomFor(this.#node, length);
     if (this.lacksRoom) return;
-    const prefetch = { cold, id, length, since: now, isDone: false, entryIndex: 0 };
     const ticket = values.nextTicket++;
-    const { name: file } = cold.files.get(number)!;
+    const { name: file } = cold.files.get(place.file)!;
     // An empty item fails its check, so until the read ends it only keeps others from starting.
     cold.prefetched.set(id, PENDING);
     values.reads.set(ticket, prefetch);
     values.prefetchedBytes += length;
     this.awaited.push(prefetch);
-    const operation = { kind: 'read', file, offset, length, fresh: false } as const;
+    const operation = { kind: 'read', file, offset: place.offset, length, fresh: false } as const;
     diskRouter.submit('values', cold.group, [{ ticket, operation }]);
   }
 }
@@ -165,6 +269,8 @@ export function takePrefetched({ values }: PrefetchView, { ticket, bytes }: Disk
   values.reads.delete(ticket);
   values.prefetched.add(prefetch);
   prefetch.isDone = true;
-  prefetch.cold.prefetched.set(prefetch.id, bytes);
+  prefetch.isInvalid = checkStored(bytes, 0, prefetch.place, RECORD) <= 0;
+  RECORD.bytes = PENDING;
+  prefetch.cold.prefetched.set(prefetch.id, prefetch.isInvalid ? INVALID : bytes);
   return true;
 }

@@ -5,21 +5,22 @@
  *    written names it either. Enough dead files make a snapshot due.
  * 2. A file that stays less than half live has its live values copied to the newest file. It is given
  *    some time first, because the head of a queue empties by itself.
- * 3. Otherwise the files are scrubbed in turn, slowly. damage.ts acts on what that finds.
+ * 3. Otherwise the files are scrubbed in turn, slowly. repair.ts takes each damaged value that a sweep finds.
  */
 import type { DiskCompletion } from '../../core/disk.ts';
+import { DAMAGED_MAX, noteDamage } from '../../core/engine/cold/damage.ts';
 import { BATCH_ALIGN_BYTES, valueFileName } from '../../core/engine/cold/file-format.ts';
 import { Sweep } from '../../core/engine/cold/sweep.ts';
 import type { ValueFile } from '../../core/engine/cold/values.ts';
+import type { RecordView } from '../../core/engine/table/record.ts';
 import { storedBytes } from '../../core/engine/totals.ts';
 import { isBeingRead, namesValueFile } from '../../core/snapshots/files.ts';
 import { isSaving, newestInstalled } from '../../core/snapshots/state.ts';
 import { wake } from '../common.ts';
 import type { Group } from '../group.ts';
-import { repairDamage } from './damage.ts';
 import { hasRoomForValues, mayWrite, openBatch, sealBatch } from './spill.ts';
 import type { Replica, Steps } from './state.ts';
-import { sleepUntil, startTask } from './tasks.ts';
+import { inTurns, sleepUntil, startTask } from './tasks.ts';
 import type { ValuesView } from './view.ts';
 
 /** One read of a sweep is this share of a batch. */
@@ -44,12 +45,11 @@ export function reviewFiles(node: ValuesView, group: Group, replica: Replica): v
     group.saving.freesSpace = true;
     wake(node, group);
   }
-  for (const file of replica.damaged) if (file.liveBytes === 0) replica.damaged.delete(file);
-  if (replica.damaged.size > 0 && store.retired.length === 0) repairDamage(node, group, replica);
+  for (const file of replica.suspects) if (file.liveBytes === 0) replica.suspects.delete(file);
   const live = idle.filter(({ liveBytes }) => liveBytes > 0);
   const sparse = longestSparse(node, replica, live);
   if (replica.isSweeping || group.rebuild !== null) return;
-  if (sparse !== null && hasRoomForValues(node))
+  if (sparse !== null && hasRoomForValues(node) && !store.slab.cold.isChecking)
     startTask(node, replica, sweep(node, replica, sparse, true));
   else {
     const file = nextToScrub(node, replica, live);
@@ -63,7 +63,7 @@ function* remove(replica: Replica, files: readonly ValueFile[]): Steps {
   for (const file of files) {
     // A file that stays, or returns after a crash, is found dead at the next start.
     yield { kind: 'remove', file: file.name };
-    if (file.isCondemned)
+    if (file.isMarked)
       yield { kind: 'remove', file: valueFileName(cold.group, file.number, 'damaged') };
     cold.files.delete(file.number);
   }
@@ -77,7 +77,7 @@ function isSnapshotWorthwhile(node: ValuesView, replica: Replica, dead: Set<Valu
   // A snapshot of the same index would replace the file under its reader.
   if (newest === null || isSaving(files) || isBeingRead(files, newest)) return false;
   const costBytes = storedBytes(store);
-  const isFull = newest.header?.hasStubs === false && store.slab.cold.stubs > 0;
+  const isFull = newest.header?.hasStubs === false && store.slab.cold.stubs > store.slab.cold.lost;
   let bytes = isFull ? Math.max(0, newest.header!.fileBytes - costBytes) : 0;
   for (const file of dead) if (newest.valueFiles?.has(file.number) === true) bytes += file.bytes;
   const isShort = node.space.level !== 'ample';
@@ -86,12 +86,13 @@ function isSnapshotWorthwhile(node: ValuesView, replica: Replica, dead: Set<Valu
 
 /** Rule 2. Padding alone never makes a file sparse, and the newest file may first grow a little. */
 function longestSparse(node: ValuesView, replica: Replica, live: ValueFile[]): ValueFile | null {
-  const { sparseSince, appending, damaged } = replica;
+  const { sparseSince, appending, store } = replica;
+  const damaged = new Set(store.slab.cold.damaged.values().map(({ file }) => file));
   const { valueFileBytes, valueSettleMs } = node.config;
   const isSparse = (file: ValueFile): boolean =>
     2 * file.liveBytes + 2 * BATCH_ALIGN_BYTES < file.bytes &&
     (file !== appending || 8 * file.bytes >= valueFileBytes) &&
-    !damaged.has(file);
+    !damaged.has(file.number);
   const sparse = new Set(live.filter(isSparse));
   for (const file of sparseSince.keys()) if (!sparse.has(file)) sparseSince.delete(file);
   for (const file of sparse) if (!sparseSince.has(file)) sparseSince.set(file, node.now);
@@ -100,8 +101,8 @@ function longestSparse(node: ValuesView, replica: Replica, live: ValueFile[]): V
 }
 
 function nextToScrub(node: ValuesView, replica: Replica, live: ValueFile[]): ValueFile | null {
-  const { suspect } = replica;
-  replica.suspect = null;
+  const hasRoom = 4 * replica.store.slab.cold.damaged.size < DAMAGED_MAX;
+  const suspect = live.find((file) => hasRoom && replica.suspects.has(file)) ?? null;
   if (suspect !== null || node.now < replica.scrubAt) return suspect;
   const later = live.filter(({ number }) => number > replica.scrubbed);
   const file = later.sort((left, right) => left.number - right.number)[0] ?? null;
@@ -110,40 +111,43 @@ function nextToScrub(node: ValuesView, replica: Replica, live: ValueFile[]): Val
   return file;
 }
 
+/** It gives up if something more urgent comes up. */
 function* sweep(node: ValuesView, replica: Replica, file: ValueFile, isMoving: boolean): Steps {
+  const { store, suspects } = replica;
+  const { cold } = store.slab;
+  const { valueBatchBytes, reclaimMs } = node.config;
+  const isSuspect = suspects.delete(file);
   replica.isSweeping = true;
   if (isMoving && replica.appending === file) replica.appending = null;
-  // A misdirected read is transient, so only a second pass proves damage.
-  const isDamaged =
-    (yield* findsDamage(node, replica, file, isMoving)) &&
-    (yield* findsDamage(node, replica, file, isMoving));
-  replica.isSweeping = false;
-  replica.sparseSince.delete(file);
-  if (isDamaged && !replica.damaged.has(file)) node.values.damageFindings++;
-  if (isDamaged) replica.damaged.add(file);
-  else replica.damaged.delete(file);
-}
-
-/** It gives up, and returns false, if something more urgent comes up. */
-function* findsDamage(node: ValuesView, replica: Replica, file: ValueFile, isMoving: boolean) {
-  const { store } = replica;
-  const { valueBatchBytes, reclaimMs } = node.config;
   const pass = new Sweep(file);
   const mustEnd = (): boolean =>
-    store.loading !== null || store.slab.cold.isClosing || (isMoving && !hasRoomForValues(node));
+    store.loading !== null || cold.isClosing || (isMoving && !hasRoomForValues(node));
   const batchOf = isMoving ? () => openBatch(node, replica, valueBatchBytes >>> 2) : null;
   while (!pass.isDone && !mustEnd()) {
     const read = pass.nextRead(Math.ceil(valueBatchBytes / READS_PER_BATCH / 8) * 8);
     const { bytes }: DiskCompletion = yield read;
-    while (isMoving && !mayWrite(node, replica)) yield 'next-slice' as const;
+    while (isMoving && !mayWrite(node, replica)) yield 'next-slice';
     if (mustEnd()) break;
     pass.take(store, bytes, read.length, batchOf);
     if (isMoving && (replica.open?.bytes ?? 0) >= valueBatchBytes) sealBatch(node, replica);
-    // A scrub hurries while garbage or a suspect file waits for it.
-    const isAwaited = replica.sparseSince.size > 0 || replica.suspect !== null;
+    // A scrub hurries if its file is a suspect, and while garbage or a suspect waits for it.
+    const isAwaited = isSuspect || replica.sparseSince.size > 0 || suspects.size > 0;
     if (!isMoving && !isAwaited) yield* sleepUntil(node, node.now + SCRUB_REST_SLICES * reclaimMs);
   }
   if (isMoving) sealBatch(node, replica);
-  while (store.retired.length > 0 && !mustEnd()) yield 'next-slice' as const;
-  return pass.isDone && !mustEnd() && !pass.hasFoundAll;
+  while (store.retired.length > 0 && !mustEnd()) yield 'next-slice';
+  // The rest of a file with more damage waits for the repair of these values.
+  const isFull = (): boolean => 2 * cold.damaged.size >= DAMAGED_MAX;
+  const note = (stub: RecordView, database: number): boolean => {
+    if (mustEnd() || isFull()) return true;
+    const { size } = cold.damaged;
+    noteDamage(store, stub, database);
+    node.values.scrubFindings += cold.damaged.size - size;
+    return false;
+  };
+  if (pass.isDone && !mustEnd()) yield* inTurns(pass.findMissing(store, note));
+  if (isFull()) suspects.add(file);
+  pass.end();
+  replica.isSweeping = false;
+  replica.sparseSince.delete(file);
 }

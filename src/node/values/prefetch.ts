@@ -2,7 +2,8 @@
  * Decides which requests have their cold values read ahead (fetcher.ts), and which wait for that.
  *
  * 1. A client's request waits for its values before it is routed, and other clients go on. The later
- *    requests of its connection wait behind it, and have their values read meanwhile.
+ *    requests of its connection wait behind it, and have their values read meanwhile. It also waits for the
+ *    first attempt to repair a damaged one (repair.ts).
  * 2. Entries are read ahead while they wait for their commit, and so are the effects of their scripts.
  *    A follower waits for those reads before it applies the entry, so it goes on acknowledging entries.
  * 3. A read that another node has forwarded is read ahead while its round is confirmed.
@@ -13,7 +14,6 @@ import { operationAt, sizeAt } from '../../core/command.ts';
 import { ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { forEachEffect } from '../../core/features/scripts/effects.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
-import { isRead } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { type Group, isLeading } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
@@ -28,11 +28,14 @@ const ENTRY_BYTES_MAX = 256 * 1024;
 const mayFetch = ({ store, rebuild }: Group): boolean =>
   store.slab.cold.stubs > 0 && store.paused === null && rebuild === null;
 
-/** Null: the request does not run on this node, or its store cannot be looked at. */
+/** Returns what the request waits for. A follower reads the values of a write too, because it will apply that. */
 function fetch(node: PrefetchView, { replica: group }: Route, request: RoutedRequest) {
-  const runsHere = group !== null && (isLeading(group) || isRead(request.operation));
-  return runsHere && mayFetch(group) ? new Fetcher(node, group.store).request(request) : null;
+  if (group === null || !mayFetch(group)) return NOTHING;
+  const { awaited, lacksRoom, damage } = new Fetcher(node, group.store).request(request);
+  return { awaited, isIncomplete: lacksRoom, isRepairing: damage?.isOverdue === false };
 }
+
+const NOTHING = { awaited: [], isIncomplete: false, isRepairing: false };
 
 /** Rule 1. Returns whether the request waits. */
 export function holdForValues(
@@ -42,14 +45,15 @@ export function holdForValues(
   request: RoutedRequest,
 ): boolean {
   const { held } = node.values;
-  const fetcher = fetch(node, route, request);
-  const [awaited, lacksRoom] = [fetcher?.awaited ?? [], fetcher?.lacksRoom ?? false];
-  if (awaited.length === 0 && !lacksRoom && !held.has(connection)) return false;
+  const { awaited, isIncomplete, isRepairing } = fetch(node, route, request);
+  if (awaited.length === 0 && !isIncomplete && !isRepairing && !held.has(connection)) return false;
   const { source, at, bytes } = request;
   const copy = { ...request, source: new Uint8Array(source.subarray(at, at + bytes)), at: 0 };
   if (!held.has(connection)) held.set(connection, []);
   const until = node.now + AWAITED_MS;
-  held.get(connection)!.push({ route, request: copy, awaited, lacksRoom, until });
+  held
+    .get(connection)!
+    .push({ route, request: copy, awaited, isIncomplete: isIncomplete || isRepairing, until });
   return true;
 }
 
@@ -58,14 +62,16 @@ export function takeReady(node: PrefetchView, connection: Connection, takesAll: 
   const { values, now } = node;
   const queue = values.held.get(connection) ?? [];
   for (const held of queue) {
-    if (!held.lacksRoom) continue;
-    const fetcher = fetch(node, held.route, held.request);
-    held.awaited = fetcher?.awaited ?? [];
-    held.lacksRoom = fetcher?.lacksRoom ?? false;
-    if (held.lacksRoom) break;
+    if (!held.isIncomplete && !held.awaited.some(({ isInvalid }) => isInvalid)) continue;
+    const { awaited, isIncomplete, isRepairing } = fetch(node, held.route, held.request);
+    held.awaited = awaited;
+    held.isIncomplete = isIncomplete || isRepairing;
+    if (isRepairing && held.request.requester.isOpen(held.request.slot))
+      held.until = now + AWAITED_MS;
+    if (held.isIncomplete) break;
   }
-  const waits = ({ until, lacksRoom, awaited }: HeldRequest): boolean =>
-    now < until && (lacksRoom || awaited.some(({ isDone }) => !isDone));
+  const waits = ({ until, isIncomplete, awaited }: HeldRequest): boolean =>
+    now < until && (isIncomplete || awaited.some(({ isDone }) => !isDone));
   const count = takesAll ? -1 : queue.findIndex(waits);
   if (count >= 0) return queue.splice(0, count);
   values.held.delete(connection);

@@ -1,10 +1,14 @@
 /** The work on the value files of a node. step.ts explains it. */
+
+import type { NodeId, StoreId } from '../../base/units.ts';
 import { newCommandView } from '../../core/command.ts';
 import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
 import type { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
+import type { Place } from '../../core/engine/cold/file-format.ts';
 import type { Batch } from '../../core/engine/cold/spill.ts';
-import type { ColdValues, ValueFile } from '../../core/engine/cold/values.ts';
+import type { ColdValues, Damage, ValueFile } from '../../core/engine/cold/values.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import type { Verdict } from '../../core/repair/codec.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { SnapshotFile } from '../../core/snapshots/work.ts';
 import type { Connection } from '../clients/connection.ts';
@@ -16,9 +20,12 @@ import type { Route } from '../route.ts';
 export interface Prefetch {
   readonly cold: ColdValues;
   readonly id: number;
+  readonly place: Place;
   readonly length: number;
   readonly since: number;
   isDone: boolean;
+  /** What was read is no valid item. */
+  isInvalid: boolean;
   /** The first entry that needs the item, or 0. */
   entryIndex: number;
 }
@@ -27,10 +34,10 @@ export interface Prefetch {
 export interface HeldRequest {
   readonly route: Route;
   readonly request: RoutedRequest;
-  readonly until: number;
+  until: number;
   awaited: readonly Prefetch[];
-  /** Some of its reads have not been started. */
-  lacksRoom: boolean;
+  /** Some of its reads have not been started, or one of its values is being repaired. */
+  isIncomplete: boolean;
 }
 
 /** What a task yields to go on in the next turn, or with the next periodic slice. */
@@ -42,10 +49,28 @@ export type Steps<Result = void> = Generator<DiskOperation | Pause, Result, Disk
 export interface Task {
   readonly replica: Replica;
   readonly steps: Steps;
+  readonly isRepair: boolean;
   waitsFor: Pause | 'disk';
   /** Its last disk operation, and the completion that it has not been given yet. */
   operation: DiskOperation | null;
   completion: DiskCompletion | null;
+}
+
+/** The attempts to get a good copy of one damaged value (repair.ts). */
+export interface Repair {
+  readonly damage: Damage;
+  /** When the next attempt is due, which is never while one runs, and the next search for the key of a blob. */
+  dueAt: number;
+  searchAt: number;
+  /** What the members have said in this attempt, and the good copy once there is one. */
+  readonly answers: Map<StoreId, Verdict>;
+  value: Uint8Array | null;
+}
+
+export function repairOf({ repairs }: Replica, damage: Damage): Repair {
+  if (!repairs.has(damage))
+    repairs.set(damage, { damage, dueAt: 0, searchAt: 0, answers: new Map(), value: null });
+  return repairs.get(damage)!;
 }
 
 /** A store and its snapshot files, also while the node boots and has no groups yet. */
@@ -74,11 +99,16 @@ export class Replica {
   /** The scrub goes on with the first file above this number, and no sooner than `scrubAt`. */
   scrubbed = 0;
   scrubAt = 0;
-  /** A file that is scrubbed next, because another reader has failed on it. */
-  suspect: ValueFile | null = null;
-  /** The files that have a damaged live value. */
-  readonly damaged = new Set<ValueFile>();
-  /** A leader with such a file: its attempts to transfer leadership, and when the next is due. */
+  /** The files that are scrubbed next, because they are marked, or another reader has failed on them. */
+  readonly suspects = new Set<ValueFile>();
+  /** The marked files have become suspects (damage.ts). */
+  hasBegunCheck = false;
+  /** The state of each repair, and the number of running attempts. */
+  readonly repairs = new WeakMap<Damage, Repair>();
+  repairing = 0;
+  /** A member was ahead when the replica last needed a value that nobody could supply. */
+  isOutrun = false;
+  /** A leader that needs another's state: its attempts to transfer leadership, and when the next is due. */
   transfers = 0;
   transferAt = 0;
   /** The snapshots that a task is exporting or keeping exported, and when another may be tried. */
@@ -109,8 +139,17 @@ export class ValueWork {
   isActive = false;
   /** Values are leaving, so the next turn must come at once. */
   isUrgent = false;
-  /** How often the scrub has found a further damaged file. Unlike a replica's set, it outlasts the repair. */
+  /** The damaged values that were found, those of them that the scrub has found, and those that were repaired. */
   damageFindings = 0;
+  scrubFindings = 0;
+  repairs = 0;
+  /** The values that are being read for other members, and the members that have not answered their last request. */
+  supplies = 0;
+  readonly silent = new Set<NodeId>();
+  /** The turn in which writes last had values read at once (admission.ts), and what those reads were worth. */
+  readonly readNow = { at: 0, bytes: 0 };
+  /** The pops that a sole member has admitted and not applied yet: their entries, their keys and their cells. */
+  readonly takes = new WeakMap<StoreState, { index: number; name: string; count: number }[]>();
   /** The stores are far above their budget while values leave. Entries and loads wait meanwhile. */
   isBehind = false;
   /** Completed reads of snapshots that are being loaded, which wait for that. */

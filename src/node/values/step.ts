@@ -2,7 +2,8 @@
  * Keeps the stores within their budget of memory, by moving old values into files (ADR 0129).
  *
  *   spill.ts     values leave, in batches          garbage.ts   files are emptied, removed and scrubbed
- *   exports.ts   full snapshots for others         damage.ts    a request meets a damaged value
+ *   exports.ts   full snapshots for others         repair.ts    damaged values come from supply.ts of a member
+ *   admission.ts refuses writes that need those    damage.ts    the last resorts if none has them
  *   tasks.ts     runs the disk work of those       prefetch.ts  requests wait for the reads of fetcher.ts
  *
  * Each node decides alone, and no result depends on it. While the data fits and no file exists, a
@@ -15,14 +16,18 @@ import { ALLOCATED_BYTES_MAX } from '../../core/engine/table/blocks.ts';
 import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
 import { hotBytes } from '../../core/engine/totals.ts';
 import { findGroup } from '../common.ts';
+import type { Group } from '../group.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import { snapshotsCompleted } from '../snapshots/snapshots.ts';
 import { lentBytesOf } from '../storage/memory-room.ts';
+import { guardWrites } from './admission.ts';
+import { checkMarkedFiles } from './damage.ts';
 import { serveExports } from './exports.ts';
 import { reviewFiles } from './garbage.ts';
+import { repairValues } from './repair.ts';
 import { hasRoomForValues, mayGather, sealBatch, spillSome } from './spill.ts';
 import type { Replica } from './state.ts';
-import { replicaOf, resumeTasks } from './tasks.ts';
+import { mayResume, replicaOf, resumeTasks } from './tasks.ts';
 import type { ValuesView } from './view.ts';
 
 /** Entries and loads wait once the stores are this many batches above their budget. */
@@ -59,10 +64,11 @@ export function moveValues(node: ValuesView): void {
       ...node.loading.map(({ storeState, files }) => replicaOf(node, storeState, files)),
     ];
     keepBudget(node, replicas);
+    if (phase === 'serving') for (const group of node.groups) tendDamage(node, group);
     // A review that finds an entry paused stays due, or long entries would keep dead files for ever.
     if (now >= values.reviewAt && node.pausedJob === null) review(node);
   }
-  values.isUrgent ||= values.tasks.some(({ waitsFor }) => waitsFor === 'next-turn');
+  values.isUrgent ||= values.tasks.some((task) => task.waitsFor === 'next-turn' && mayResume(task));
   if (values.isBehind || values.heldLoads.length === 0) return;
   values.isUrgent = true;
   for (const { group, completion } of values.heldLoads.splice(0)) {
@@ -104,7 +110,6 @@ function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
     if (!(replica === giver && values.isUrgent) && !replica.isSweeping) sealBatch(node, replica);
     if (overBytes <= 0) replica.isExhausted = false;
     cold.isStuck = overBytes > 0 && (replica.isExhausted || !canLeave);
-    cold.damagedFiles = replica.damaged.size;
     if (cold.wanted.length === 0 || store.paused !== null) continue;
     if (isFarOver) cold.takeWanted();
     else stepStore(node, store, { kind: 'restore-wanted' });
@@ -134,6 +139,14 @@ const inOrderOfGiving = (left: Replica, right: Replica): number =>
   (left.isExhausted
     ? left.lapAt - right.lapAt
     : right.store.slab.heldBytes - left.store.slab.heldBytes);
+
+function tendDamage(node: ValuesView, group: Group): void {
+  const { cold } = group.store.slab;
+  const replica = replicaOf(node, group.store, group.files);
+  guardWrites(node, group);
+  if (cold.damaged.size > 0) repairValues(node, group, replica);
+  if (cold.isChecking && !cold.isClosing) checkMarkedFiles(node, group, replica);
+}
 
 function review(node: ValuesView): void {
   node.values.reviewAt = node.now + REVIEW_SLICES * node.config.reclaimMs;

@@ -4,7 +4,7 @@
  */
 import { failure } from '../../base/errors.ts';
 import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
-import { maySpill, type StoreState } from '../../core/engine/state.ts';
+import { mayRepair, maySpill, type StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import { failNode } from '../common.ts';
 import { takePrefetched } from './fetcher.ts';
@@ -19,9 +19,21 @@ export function replicaOf({ values }: ValuesView, store: StoreState, files: Snap
   return replica;
 }
 
-/** The task runs at once, up to its first yield. */
-export function startTask(node: ValuesView, replica: Replica, steps: Steps): void {
-  const task: Task = { replica, steps, waitsFor: 'next-turn', operation: null, completion: null };
+/** The task runs at once, up to its first yield. With `isRepair`, it also goes on while the store waits for a damaged value. */
+export function startTask(
+  node: ValuesView,
+  replica: Replica,
+  steps: Steps,
+  isRepair = false,
+): void {
+  const task: Task = {
+    replica,
+    steps,
+    isRepair,
+    waitsFor: 'next-turn',
+    operation: null,
+    completion: null,
+  };
   node.values.tasks.push(task);
   replica.store.slab.cold.tasks++;
   resume(node, task);
@@ -45,10 +57,13 @@ export function taskCompleted(node: ValuesView, completion: DiskCompletion): voi
 const isFatal = ({ kind }: DiskOperation, { code }: DiskCompletion): boolean =>
   kind === 'sync-directory' ? code !== 'OK' : kind !== 'read' && code === 'EIO';
 
+export const mayResume = ({ isRepair, replica: { store } }: Task): boolean =>
+  isRepair ? mayRepair(store) : maySpill(store);
+
 export function resumeTasks(node: ValuesView, isSlice: boolean): void {
   for (const task of [...node.values.tasks]) {
     const isDue = task.waitsFor === 'next-turn' || (isSlice && task.waitsFor === 'next-slice');
-    if (isDue && maySpill(task.replica.store) && node.failure === null) resume(node, task);
+    if (isDue && mayResume(task) && node.failure === null) resume(node, task);
   }
 }
 
@@ -70,6 +85,11 @@ function resume(node: ValuesView, task: Task): void {
       { ticket, operation: step.value },
     ]);
   }
+}
+
+/** Runs a walk over the records in a task, one slice in each turn. */
+export function* inTurns(walk: Iterable<void>): Steps {
+  for (const _ of walk) yield 'next-turn';
 }
 
 /** Waits in a task until that time has come. */

@@ -53,7 +53,8 @@ export function unblock({ waiters }: WaitersView, waiter: Waiter): void {
 export function retry(node: WaitersView, waiter: Waiter, code: ErrorCode): void {
   const isPatient =
     waiter.isBlocked || node.now - waiter.startedAt < node.requestTimeout.patienceMs();
-  if (hasClient(node, waiter) && !(isPatient && isRetriedByClients(code))) fail(node, waiter, code);
+  if (hasClient(node, waiter) && !(isPatient && isRetriedByClients(code)))
+    fail(node, waiter, code, code === 'VALUE_DAMAGED' ? node.waiters.requests.lastDetail : null);
   else later(node, waiter);
 }
 

@@ -84,6 +84,8 @@ export class Requests implements Requester {
   readonly origin = null;
   readonly isForMany = true;
   readonly retries = 'with several groups';
+  /** The detail of the refusal that a handler is being given. */
+  lastDetail: string | null = null;
   #next = 0;
   /** By group: the number of the newest write that has been applied. */
   readonly #applied: number[] = [];
@@ -259,7 +261,8 @@ export class Requests implements Requester {
     write.handlers.answered({ lane, row });
   }
 
-  refuse(number: number, code: ErrorCode): void {
+  refuse(number: number, code: ErrorCode, detail: string | null = null): void {
+    this.lastDetail = detail;
     const write = this.#endRead(number, code) ? null : this.#unanswered(number);
     if (write !== null) this.#end(write, code);
   }

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type GroupId, logIndex } from '../../base/units.ts';
+import { valueText } from '../../core/engine/cold/damage.ts';
 import { coldBytes, storedBytes } from '../../core/engine/totals.ts';
 import { incompletenessOf, keysByApiOf } from '../../core/features/follow/completeness.ts';
 import { type Evidence, evidenceAt, verdictOn } from '../../core/lineage.ts';
@@ -211,6 +212,7 @@ export class BackupRoutes {
           ...(asked !== null && { entry: evidenceIn(group, asked) }),
           incomplete: incompletenessOf(store) ?? undefined,
           apis: keysByApiOf(store),
+          ...(store.slab.cold.lost > 0 && { lostValues: store.slab.cold.lost }),
         } satisfies PositionAnswer);
       }
       await sleep(LOOK_EVERY_MS);
@@ -229,8 +231,9 @@ export class BackupRoutes {
       (it) => it.index >= index && it.exported !== null && it.status === 'whole',
     );
     // Otherwise each failed export would lead to another snapshot, and the backup would wait for ever.
-    if (exported === undefined && store.slab.cold.damagedFiles > 0) {
-      return refusal(503, 'SNAPSHOT_DAMAGED', 'a value file of this node has a damaged value');
+    const damage = store.slab.cold.damaged.values().find(({ isOverdue }) => isOverdue);
+    if (exported === undefined && damage !== undefined) {
+      return unavailable(`${valueText(damage.id, damage.owner)} is damaged, and not repaired yet`);
     }
     const file =
       exported ?? (raft.snapshotIndex < index ? null : findFile(files, raft.snapshotIndex));

@@ -39,6 +39,8 @@ export interface PositionAnswer extends LogPosition {
   /** Why a copy of the group at this position would lack keys. Missing: it would not, or the node is older. */
   readonly incomplete?: Incompleteness | undefined;
   readonly apis?: KeysByApi;
+  /** The number of the group's values that are lost. Missing: none is. */
+  readonly lostValues?: number;
   /** What the leader knows of the `entry` that was asked for. Null: its log ends before it. */
   readonly entry?: Evidence | null;
 }

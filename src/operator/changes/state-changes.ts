@@ -41,8 +41,8 @@ export interface WatchOptions {
 
 /** False: `stateCheck` finds nothing. */
 function mayBeUnsound({ groups }: ChangeFacts): boolean {
-  for (const { rebuild, hashes } of groups)
-    if (rebuild !== null || hashes.tiedIndex > 0) return true;
+  for (const { rebuild, hashes, store } of groups)
+    if (rebuild !== null || hashes.tiedIndex > 0 || store.slab.cold.awaited !== null) return true;
   return false;
 }
 
@@ -69,6 +69,7 @@ export class Watch {
   #isDiskStalled = false;
   #storesSetBack = 0;
   #scriptMismatches = 0;
+  #values = { damageFindings: 0, repairs: 0, lost: 0 };
   #readFault: string | null = null;
   #passwordWarning: string | null = null;
   #state = '';
@@ -147,8 +148,25 @@ export class Watch {
     this.#lookAtClock();
     this.#lookAtPeers();
     this.#lookAtPassword();
+    this.#lookAtValues();
     if (node.entries.lastFault !== this.#readFault) this.#noteReadFault();
     if (node.effects.mismatches !== this.#scriptMismatches) this.#noteScriptMismatch();
+  }
+
+  #lookAtValues(): void {
+    const { damageFindings, repairs } = this.#node.values;
+    const lost = this.#node.groups.reduce((sum, { store }) => sum + store.slab.cold.lost, 0);
+    const before = this.#values;
+    this.#values = { damageFindings, repairs, lost };
+    if (damageFindings !== before.damageFindings || repairs !== before.repairs) {
+      const text = `damaged values in this node's files: ${damageFindings} found, ${repairs} repaired. Test the disk`;
+      this.#log.warn({ component: 'node', event: 'value.damaged' }, text);
+    }
+    if (lost <= before.lost) return;
+    this.#log.error(
+      { component: 'node', event: 'value.lost' },
+      `VALUE_DAMAGED: values without a good copy on any member: ${lost}. A backup names their keys; see docs/operate/runbooks.md#a-value-is-damaged`,
+    );
   }
 
   #noteScriptMismatch(): void {

@@ -43,7 +43,7 @@ function nodeOf({
   const config = { clockSkewMsMax: 1_000 };
   const raft = { leader: 0, leading: null, isClockSkewed: false, configurations, config };
   const freshness = { goal: { index: 0, since: null } };
-  const store = { settings: null, clockOffset: 0, appliedIndex: 2 };
+  const store = { settings: null, clockOffset: 0, appliedIndex: 2, slab: { cold: {} } };
   const group = { id: 0, raft, store, freshness, rebuild: null, hashes: { tiedIndex: 0 } };
   const node = {
     phase: 'serving',

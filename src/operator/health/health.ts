@@ -343,10 +343,16 @@ function diskSpace(node: HealthFacts): Verdict {
 
 /** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
 export function stateCheck(node: HealthFacts): Verdict {
-  const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {
+  const faults = node.groups.flatMap(({ id, rebuild, hashes, store }) => {
     // The replica is being filled, because it has returned after a drop or is far behind.
     if (rebuild?.code === 'UNAVAILABLE') return [];
     if (rebuild !== null) return [`${rebuild.code}: group ${id}: ${rebuild.detail}`];
+    if (store.slab.cold.awaited?.isOverdue === true) {
+      const entry = `entry ${id}:${store.appliedIndex + 1}`;
+      const advice =
+        'Start any member that is down, or follow docs/operate/runbooks.md#a-value-is-damaged';
+      return [`VALUE_DAMAGED: ${entry} waits for a value that no member has supplied. ${advice}`];
+    }
     if (hashes.tiedIndex === 0) return [];
     return [`STATE_DIVERGED: group ${id}: no majority at index ${hashes.tiedIndex}`];
   });

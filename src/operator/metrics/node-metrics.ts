@@ -55,7 +55,8 @@ const CAPACITY_SERIES = [
   ['apex_cold_reads_total', 'coldReads', 'Uses of a value that was only on disk.'],
   ['apex_cold_blocking_reads_total', 'blockingReads', 'Cold reads that were not prefetched, so that the whole node waited for the disk.'],
   ['apex_value_file_bytes', 'fileBytes', 'The size of the value files, including their garbage.'],
-  ['apex_value_files_damaged', 'damagedFiles', 'The number of value files with a damaged value that the node has not replaced yet.'],
+  ['apex_value_files_damaged', 'damagedFiles', 'The number of value files with a damaged value that is not repaired yet.'],
+  ['apex_values_lost', 'lostValues', 'The number of values of which no member had a good copy, and which nobody has dropped or replaced yet.'],
   ['apex_cache_limit_bytes', 'cacheLimitBytes', "This node's part of cache-size, or what its memory allows a cache. It is 0 if neither applies."],
 ] as const;
 
@@ -65,8 +66,13 @@ function registerCapacity({ counter, gauge }: Series, node: MetricFacts): void {
   }
   counter(
     'apex_value_damage_total',
-    'Value files in which the periodic check has found a damaged value.',
+    'Damaged values that this node has found in its files.',
     () => node.values.damageFindings,
+  );
+  counter(
+    'apex_value_repairs_total',
+    'Damaged values that this node has replaced by a good copy.',
+    () => node.values.repairs,
   );
   gauge(
     'apex_limit_used_ratio',

@@ -26,8 +26,10 @@ export const CAPACITY_COLUMNS: Record<string, (it: Capacity, size: SizeText) => 
   'In memory': (it, size) => size(it.memoryBytes),
   'Must stay': ofMemory('usedBytes'),
   'On disk': (it, size) => size(it.coldBytes),
-  'Value files': ({ fileBytes, damagedFiles }, size) =>
-    size(fileBytes) + (damagedFiles > 0 ? `, ${damagedFiles} damaged` : ''),
+  'Value files': ({ fileBytes, damagedFiles, lostValues }, size) =>
+    size(fileBytes) +
+    (damagedFiles > 0 ? `, ${damagedFiles} damaged` : '') +
+    (lostValues > 0 ? `, ${lostValues} lost` : ''),
   'Cold reads': (it) => `${it.coldReads}`,
   Blocking: (it) => `${it.blockingReads}`,
   Cache: ({ cacheBytes, cacheLimitBytes }, size) =>

@@ -112,7 +112,7 @@ const machine: Part = async (cluster, monitor) => {
 };
 
 const values: Part = async (cluster, monitor) => {
-  await monitor.expect(['ApexValueFileDamaged'], async () => {
+  await monitor.expect(['ApexValueFileDamaged', 'ApexValueLost'], async () => {
     await send(cluster, 1, 400, (n) => `SET page:${n} ${PAGE}`);
     await eventually(async () => {
       assert.match(`${await cluster.get(1, '/metrics')}`, /^apex_cold_values [234]\d\d$/m);
@@ -123,14 +123,13 @@ const values: Part = async (cluster, monitor) => {
     writeSync(file, 'damage', 150.5 * PAGE.length);
     closeSync(file);
     // If the scrub has passed that place already, its next pass begins a minute later.
-    const isFound = async () =>
-      /^apex_value_files_damaged 1$/m.test(`${await cluster.get(1, '/metrics')}`);
+    const isFound = async () => /^apex_values_lost 1$/m.test(`${await cluster.get(1, '/metrics')}`);
     for (let second = 0; second < 120 && !(await isFound()); second++) await sleep(1000);
   });
   const kv = (...words: string[]) =>
     spawnSync(LAUNCHER, [...words, '--http', cluster.httpAddress(1)], { encoding: 'utf8' }).stdout;
-  assert.match(kv('memory', '-o', 'table'), /MiB, 1 damaged .* (quota|memory|disk), \d+ % of /);
-  assert.match(kv('doctor'), /VALUE_FILE_DAMAGED/);
+  assert.match(kv('memory', '-o', 'table'), /MiB, 1 lost .* (quota|memory|disk), \d+ % of /);
+  assert.match(kv('doctor'), /VALUE_LOST/);
 };
 
 const certificates: Part = async ({ authority, folder }, monitor) => {

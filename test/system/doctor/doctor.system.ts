@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { describe } from 'node:test';
 import { type Code, FINDINGS, type Finding } from '../../../src/cli/doctor/findings.ts';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { TestAuthority, tlsFileFlags } from '../../../src/runtime/testing/certificates.ts';
 import { coverageTest, type Fixture, shared, systemTest } from '../harness/fixture.ts';
@@ -326,7 +327,8 @@ async function crampedUpgrade(machines: Machines): Promise<void> {
 }
 
 async function damagedValue(machines: Machines): Promise<void> {
-  machines.start(16, ['--store-memory', '1MiB']);
+  // Below level 9, no entry can declare the value lost.
+  machines.start(16, ['--store-memory', '1MiB', '--feature-level', '8']);
   await untilReady([16]);
   const link = new RespConnection({ host: hostOf(16), port: 7001 }, { timeoutMs: 60_000 });
   const page = 'x'.repeat(10_000);
@@ -342,7 +344,12 @@ async function damagedValue(machines: Machines): Promise<void> {
   await eventually(async () => assert.match(await memoryInfo(link), /apex_value_files_damaged:1/));
   link.close();
   const doctor = [LAUNCHER, 'doctor', addressOf(16)];
-  await expect(doctor, [['VALUE_FILE_DAMAGED', 16, /1 of its value files/]]);
+  await expect(doctor, [
+    ['VALUE_FILE_DAMAGED', 16, /1 of its value files/],
+    ['LEVEL_LOW', null, /level is 8/],
+  ]);
+  await output([LAUNCHER, 'config', 'set', 'feature-level', `${FEATURE_LEVEL_MAX}`, addressOf(16)]);
+  await expect(doctor, [['VALUE_LOST', 16, /1 of its values/]]);
   await machines.end([16], 'SIGKILL');
 }
 

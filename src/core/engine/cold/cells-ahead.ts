@@ -18,6 +18,8 @@ export class CellsAhead implements CollectionSpace {
   readonly noteChange = refuseChange;
   readonly notify = refuseChange;
   unread: number[] = [];
+  /** The cells that the running walk has loaded. */
+  cells = 0;
   readonly #state: StoreState;
   /** By type. */
   readonly #collections: OpenCollection[] = [];
@@ -42,7 +44,10 @@ export class CellsAhead implements CollectionSpace {
     return this.#state.scratch.transaction.draft;
   }
 
-  visit(): void {}
+  /** A search counts several visits at once. */
+  visit(cells: number): void {
+    if (cells === 1) this.cells++;
+  }
 
   countSequences(): void {}
 
@@ -57,6 +62,7 @@ export class CellsAhead implements CollectionSpace {
       if (sequence.isSmall) sequence.openSmall(EMPTY.source, 0, 0, 0);
     }
     this.unread = [];
+    this.cells = 0;
     walk(collection);
     collection.release();
     return this.unread;

@@ -2,7 +2,7 @@
  * Writes the full snapshot that a snapshot with stubs stands for. It reads only files, so the store
  * goes on meanwhile, and takes its own snapshots.
  *
- * 1. All blocks are copied in their order, without the stubs.
+ * 1. All blocks are copied in their order, without the stubs, except those of lost values.
  * 2. The cold records follow the others, in the order of the value files. So those are read
  *    sequentially, and a node that loads the result spills a queue in the same order.
  * 3. Everything that it reads is checked. It needs four bytes of memory for each stub.
@@ -14,7 +14,7 @@ import { grown } from '../../../base/lists.ts';
 import { BLOCK_HEADER_BYTES, BLOCK_KIND, BlockSink, readBlockHeader } from '../snapshot/format.ts';
 import { readItem, readStubItem } from '../snapshot/items.ts';
 import { newRecordView } from '../table/record.ts';
-import { checkStored, FRAME_BYTES, valueFileName } from './file-format.ts';
+import { checkStored, FRAME_BYTES, LOST_FILE, valueFileName } from './file-format.ts';
 
 /** What the export asks of its caller. A read is answered with its bytes, which are fewer after an error. */
 export type ExportStep =
@@ -109,8 +109,9 @@ class Export {
     for (let at = 0; at < body.length;) {
       const end = readItem(body, at, body.length, this.#item);
       if (end < 0) return false;
-      if (this.#item.isCold) {
-        const { file, offset } = readStubItem(this.#item).place;
+      const place = this.#item.isCold ? readStubItem(this.#item).place : null;
+      if (place !== null && place.file !== LOST_FILE) {
+        const { file, offset } = place;
         const list = this.#places.get(file) ?? { offsets: new Uint32Array(16), count: 0 };
         if (list.count === 0) this.#places.set(file, list);
         if (list.count === list.offsets.length)

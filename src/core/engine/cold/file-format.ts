@@ -29,7 +29,10 @@ export interface Place {
   readonly offset: number;
 }
 
-/** `.damaged` is an empty file that condemns the value file with its number. */
+/** The stub of a lost value names this file, which never exists (damage.ts). */
+export const LOST_FILE = 0;
+
+/** `.damaged` is an empty file that makes a start check the value file with its number. */
 export const valueFileName = (
   group: number,
   number: number,

@@ -1,115 +1,12 @@
 import { expect, test } from 'vitest';
-import { concatBytes } from '../../../base/bytes.ts';
 import { checkWholeStore } from '../../apply/check.ts';
 import { keyed, put, Replica } from '../../apply/testing/fixture.ts';
-import { call, reply, type Words } from '../../apply/testing/fixture-words.ts';
+import { call, reply } from '../../apply/testing/fixture-words.ts';
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import { USUAL_NAMED } from '../../named-settings.ts';
 import { OPERATION, STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { BORROWED_BYTES_MAX } from './borrowed.ts';
-import { exportSnapshot } from './export.ts';
-import { Batch, gather } from './spill.ts';
-import { Sweep } from './sweep.ts';
-import { DamagedValue } from './values.ts';
-
-/** A replica whose value files are arrays. */
-class ColdReplica {
-  readonly replica: Replica;
-  readonly files = new Map<string, Uint8Array>();
-  readonly cold;
-
-  constructor(featureLevel: number = FEATURE_LEVEL_MAX, named = USUAL_NAMED) {
-    this.replica = Replica.formed({ featureLevel, named });
-    this.cold = this.replica.state.slab.cold;
-    this.cold.readNow = (file, offset, into) => {
-      into.set(this.files.get(file)!.subarray(offset, offset + into.length));
-      return true;
-    };
-  }
-
-  /** One lap of the hand. `meanwhile` runs while the batch is being written. */
-  spill(meanwhile = () => {}): void {
-    let batch = null as Batch | null;
-    const batchOf = (): Batch => (batch ??= new Batch(this.cold.addFile(), 0));
-    gather(this.replica.state, batchOf, {
-      valueBytesMin: 32,
-      bytesMax: 2 ** 40,
-      visitsMax: 2 ** 30,
-    });
-    if (batch === null) return;
-    this.files.set(batch.file.name, batch.seal());
-    meanwhile();
-    this.replica.step({ kind: 'adopt', batch, itemsMax: 2 ** 30 });
-  }
-
-  /** Whether a sweep in pieces of 104 bytes finds all live values of each file. */
-  sweep(): boolean[] {
-    return [...this.cold.files.values()].map((file) => {
-      const sweep = new Sweep(file);
-      while (!sweep.isDone) {
-        const { offset, length } = sweep.nextRead(104);
-        const bytes = this.files.get(file.name)!.subarray(offset, offset + length);
-        sweep.take(this.replica.state, bytes, length, null);
-      }
-      return sweep.hasFoundAll;
-    });
-  }
-
-  /** The full snapshot for a snapshot with stubs, or the name of a damaged file. */
-  export(snapshot: Uint8Array): Uint8Array | string {
-    const { group } = this.cold;
-    const steps = exportSnapshot({ group, file: 'snapshot', contentAt: 0, pieceBytes: 1000 });
-    const parts: Uint8Array[] = [];
-    let step = steps.next();
-    while (step.done !== true) {
-      const { value } = step;
-      if (value.kind === 'content') parts.push(value.bytes);
-      const file = value.kind === 'read' ? (this.files.get(value.file) ?? snapshot) : snapshot;
-      step = steps.next(
-        value.kind === 'read' ? file.subarray(value.offset, value.offset + value.length) : file,
-      );
-    }
-    return step.value ?? concatBytes(parts);
-  }
-}
-
-const text = (bytes: number, mark = 'v'): string => mark.padEnd(bytes, `${mark}-abcdefg`);
-const many = (count: number, make: (n: number) => string[]): string[] =>
-  Array.from({ length: count }, (_, n) => make(n)).flat();
-
-// biome-ignore format: a list
-const FILL: Words[] = [
-  ['SET', 'string', text(300)], ['SET', 'timed', text(300), 'PX', '4000'],
-  ['SET', 'large', text(70_000)], ['SET', 'large2', text(20_000)], ['SET', 'number', '1'.repeat(18)],
-  ['HSET', 'hash', 'a', text(200), 'b', text(200)], ['HSET', 'fields', 'a', text(200), 'b', 'x'],
-  'HPEXPIRE fields 5000 FIELDS 1 a', ['SADD', 'set', ...many(20, (n) => [text(20, `m${n}`)])],
-  ['ZADD', 'zset', ...many(20, (n) => [`${n}`, text(20, `m${n}`)])], ['XADD', 'small', '1-1', 'f', text(100)],
-  ['RPUSH', 'list', ...many(40, (n) => [text(260 + 8 * n, `j${n}`)]), text(1004), text(30_000)],
-  ['HSET', 'tree', ...many(60, (n) => [text(n % 2 === 0 ? 300 : 5, `f${n}`), text(400, `${n}`)])],
-  ...many(12, (n) => [`XADD stream ${n + 1}-1 f ${text(500, `${n}`)}`]), 'XGROUP CREATE stream group 0',
-  ['JSON.SET', 'json', '$', JSON.stringify({ a: text(300), b: [1, 2] })], 'BF.ADD bloom x',
-];
-
-// biome-ignore format: a list
-const COMMANDS: Words[][] = [
-  ['GET string'], ['MGET string timed large nothing'], ['GETRANGE large 69990 -1'], ['APPEND string x'],
-  ['APPEND large tail'], ['SETRANGE large 5 abc'], ['SETBIT large2 9 1'], ['PEXPIRE large 70000'], ['PERSIST timed'],
-  ['RENAME large other'], ['COPY other copy'], ['RENAME large2 other'], ['INCR number'], ['MOVE other 3'],
-  ['EXISTS string', 'GET string'], ['TYPE hash', 'HGETALL hash'], ['DEL timed', 'GET timed'], ['SET string new GET'],
-  [['HSET', 'hash', 'a', text(200, 'w')]], ['HINCRBY hash n 1'], ['HPTTL fields FIELDS 2 a b'], ['SMEMBERS set'],
-  ['ZINCRBY zset 1 x'], ['ZRANGE zset 0 -1 WITHSCORES'], ['XRANGE small - +'], ['LPOP list 3'], ['LRANGE list 0 -1'],
-  ['LMOVE list list RIGHT LEFT'], ['HGETALL tree'], [['HGET', 'tree', text(300, 'f8')]], ['COPY tree tree2'],
-  ['XREADGROUP GROUP group me COUNT 5 STREAMS stream >'], ['XTRIM stream MAXLEN 3'], ['JSON.ARRAPPEND json $.b 3'],
-  ['JSON.GET json'], ['BF.EXISTS bloom x'], ['DUMP zset'], ['MEMORY USAGE set'], ['SWAPDB 0 3'], ['GET other'], ['SWAPDB 0 3'],
-  ['DEL stream tree list'], ['SET zset plain'], ['FLUSHDB'],
-];
-
-function filled(): ColdReplica {
-  const store = new ColdReplica();
-  reply(store.replica, ...FILL);
-  store.spill();
-  return store;
-}
+import { COMMANDS, ColdReplica, FILL, filled, many, text } from './testing/fixture.ts';
 
 test('each kind of value gives the same replies and state hashes from a file as from memory', () => {
   const hot = Replica.formed({ featureLevel: FEATURE_LEVEL_MAX });
@@ -232,7 +129,10 @@ test('a damaged value is refused by a read, a sweep and an export, until it is g
   expect([store.sweep(), store.export(store.replica.snapshot())]).toEqual([[false], name]);
   const other = filled();
   other.files.set(name, bytes);
-  expect(() => other.replica.get('large')).toThrow(DamagedValue);
+  expect([other.replica.get('large'), other.cold.awaited?.id.valueBytes]).toEqual([
+    undefined,
+    70_000,
+  ]);
   reply(store.replica, 'DEL large');
   expect(store.sweep()).toEqual([true]);
 });
@@ -312,5 +212,5 @@ test('a block that is damaged after the first reading of its value is not served
     for (const file of store.files.values()) file.fill(0);
   };
   const commands = [...passOf('GETBIT KEY 7'), 'GETBIT day0 7'];
-  expect(() => reply(store.replica, ...commands)).toThrow(DamagedValue);
+  expect([store.replica.run([call(...commands)]), store.cold.damaged.size]).toEqual([[], 1]);
 });

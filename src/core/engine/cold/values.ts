@@ -4,14 +4,15 @@
  * 1. A stub names only bytes that were synced and read back. So no snapshot waits for a value file.
  * 2. A read *borrows* a copy, and the stub stays. No result and no counted work depends on that.
  * 3. Every borrowed value is checked against the CRC in its stub. A wrong one throws `DamagedValue`,
- *    because a command cannot go on without its value.
+ *    because a command cannot go on without its value. damage.ts says what follows.
  * 4. A value that is borrowed twice is *wanted*: background work brings it back to memory.
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { type DiskFile, valueFilePrefix } from '../../disk.ts';
 import { fileOfStub, offsetOfStub, type RecordView } from '../table/record.ts';
-import { keyOffsetOf, type Place, storedBytesOf, valueFileName } from './file-format.ts';
+import { keyOffsetOf, LOST_FILE, type Place, storedBytesOf, valueFileName } from './file-format.ts';
+import { idOfRecord, type KeyName, type ValueId } from './value-id.ts';
 
 /** Fills `into` from the file at `offset`, and returns when that is done. False: it could not. */
 export type ReadNow = (file: string, offset: number, into: Uint8Array) => boolean;
@@ -23,11 +24,12 @@ export interface ValueFile {
   readonly name: string;
   /** Its length, including the batches that are being written. */
   bytes: number;
-  /** The stored items that stubs name, and all that stubs have ever named in this process. */
+  /** The stored items that stubs name. */
   liveBytes: number;
-  namedBytes: number;
-  /** An earlier process has found a damaged value in it, and has left a file that says so. */
-  isCondemned: boolean;
+  /** An earlier process has stopped at a damaged value in it, and has left a file that says so. */
+  isMarked: boolean;
+  /** The running sweep, which hears of each stub that comes (1) or goes (-1). */
+  sweep: { count(offset: number, bytes: number, sign: number): void } | null;
 }
 
 /** A stored item, as it was read from its place. */
@@ -35,25 +37,48 @@ export interface Fetched extends Place {
   readonly bytes: Uint8Array;
 }
 
-export class DamagedValue extends Error {
-  readonly values: ColdValues;
-  readonly file: ValueFile;
-  /** False: the read itself has failed, which the next one need not. */
-  readonly isProven: boolean;
+/** What a stub says of its stored item. */
+export interface StoredItem extends Place {
+  readonly id: ValueId;
+  /** The offset of the value in the item, and the length of the item. */
+  readonly valueAt: number;
+  readonly storedBytes: number;
+}
 
-  constructor(values: ColdValues, file: ValueFile, offset: number, isProven: boolean) {
-    const fault = isProven ? 'fails its CRC check' : 'cannot be read';
-    super(`the value at offset ${offset} of ${file.name} ${fault}`);
-    this.isProven = isProven;
+/** A value whose stored item is wrong or cannot be read. */
+export interface Damage extends StoredItem {
+  /** The key that it belongs to. Null: it is a blob whose key is not known. */
+  owner: KeyName | null;
+  /** A first attempt to repair it has failed, so requests no longer wait for it. */
+  isOverdue: boolean;
+  /** That attempt has left a good copy likely, so a request that fails for it may soon succeed. */
+  mayPass: boolean;
+}
+
+/** A read of a value that is damaged or lost. A stub does not know its database, so that of `id` means nothing. */
+export class DamagedValue extends Error implements Place {
+  readonly values: ColdValues;
+  readonly id: ValueId;
+  readonly file: number;
+  readonly offset: number;
+  /** The cursor that has read it, if it is a blob. */
+  cursor: object | null = null;
+
+  constructor(values: ColdValues, stub: RecordView) {
+    const [file, offset] = [fileOfStub(stub), offsetOfStub(stub)];
+    const place = `at offset ${offset} of ${valueFileName(values.group, file)}`;
+    super(file === LOST_FILE ? 'a value is lost' : `the value ${place} is damaged or unreadable`);
     this.name = 'DamagedValue';
     this.values = values;
+    this.id = idOfRecord(stub, 0);
     this.file = file;
+    this.offset = offset;
   }
 }
 
 /** Small copies share a buffer of this size, because a new array costs more than a cached read. */
 const SHARED_BYTES = 32 * 1024;
-const READ_ATTEMPTS = 3;
+export const READ_ATTEMPTS = 3;
 const SEEN_BITS = 14;
 const WANTED_MAX = 512;
 const WANTED_BYTES_MAX = 16 * 1024 * 1024;
@@ -66,7 +91,8 @@ export const idOfPlace = (file: number, offset: number): number =>
 export class ColdValues {
   group = 0;
   readonly files = new Map<number, ValueFile>();
-  /** Null: the store has no value files, and refuses a snapshot with stubs. */
+  /** False: the store has no node's directory, and refuses a snapshot that names other files than its own. */
+  mayLackFiles = false;
   readNow: ReadNow | null = null;
   /** Called after each read of a cold value, with its length and whether the store has waited for the file. */
   onRead: ((bytes: number, hasWaited: boolean) => void) | null = null;
@@ -78,20 +104,28 @@ export class ColdValues {
   wanted: Fetched[] = [];
   /** The number of stubs in all tables, including those that are being loaded or freed. */
   stubs = 0;
+  /** The number of those stubs whose values are lost. */
+  lost = 0;
   /** Borrowed values, and those of them that were not prefetched. */
   reads = 0;
   blockingReads = 0;
   /** The blobs that cursors have borrowed since they last had to drop their copies. */
   blobBytes = 0;
-  /** The store's owner keeps these five. Its running tasks on the files, and whether they must end. */
+  /** The store's owner keeps these four. Its running tasks on the files, and whether they must end. */
   tasks = 0;
   isClosing = false;
   /** The store is above its budget, and nothing more can leave. */
   isStuck = false;
   /** The node is far above its budget, and values can still leave. */
   mustLeave = false;
-  /** The files in which the scrub has found a damaged value. */
-  damagedFiles = 0;
+  /** The damaged values by `idOfPlace`, the oldest first. */
+  readonly damaged = new Map<number, Damage>();
+  /** The store has paused because it needs this value, and must not be resumed yet. */
+  awaited: Damage | null = null;
+  /** The store's owner will replace its state, so the paused entry may end without its remaining commands. The state is then wrong until a load. */
+  givesUp = false;
+  /** It has marked files, and its owner applies no entry until it has checked them. */
+  isChecking = false;
   #lastNumber = 0;
   #wantedBytes = 0;
   #seen: Int32Array | null = null;
@@ -101,42 +135,68 @@ export class ColdValues {
   /** Takes the group's value files from a listing of the data directory, before a snapshot is loaded. */
   open(listing: readonly DiskFile[]): void {
     const prefix = valueFilePrefix(this.group);
+    this.mayLackFiles = true;
     for (const { name, bytes } of listing) {
       const number = Number.parseInt(name.slice(prefix.length), 16);
       const isMark = name === valueFileName(this.group, number, 'damaged');
       if (!isMark && name !== valueFileName(this.group, number)) continue;
       const file = this.files.get(number) ?? this.addFile(number);
-      if (isMark) file.isCondemned = true;
+      if (isMark) file.isMarked = true;
       else file.bytes = bytes;
+      this.isChecking ||= isMark;
     }
   }
 
   addFile(number = this.#lastNumber + 1): ValueFile {
     const name = valueFileName(this.group, number);
-    const file = { number, name, bytes: 0, liveBytes: 0, namedBytes: 0, isCondemned: false };
+    const file = { number, name, bytes: 0, liveBytes: 0, isMarked: false, sweep: null };
     this.#lastNumber = Math.max(this.#lastNumber, number);
     this.files.set(number, file);
     return file;
   }
 
-  /** Whether a stub of a snapshot may name these bytes. */
-  has({ file, offset }: Place, length: number): boolean {
-    const found = this.files.get(file);
-    return found !== undefined && !found.isCondemned && offset + length <= found.bytes;
+  /** Whether a stub of a snapshot may name this file. If it is missing or cut short, its values count as damaged. */
+  admits(number: number): boolean {
+    if (number === LOST_FILE || this.files.has(number)) return true;
+    if (this.mayLackFiles) this.addFile(number);
+    return this.mayLackFiles;
   }
 
   /** A table has gained this stub (1) or lost it (-1). */
   count(stub: RecordView, sign: number): void {
-    const file = this.files.get(fileOfStub(stub))!;
+    const [number, offset] = [fileOfStub(stub), offsetOfStub(stub)];
+    this.stubs += sign;
+    if (number === LOST_FILE) {
+      this.lost += sign;
+      return;
+    }
+    const file = this.files.get(number)!;
     const bytes = storedBytesOf(stub);
     file.liveBytes += sign * bytes;
-    if (sign > 0) file.namedBytes += bytes;
-    this.stubs += sign;
+    file.sweep?.count(offset, bytes, sign);
+    if (this.damaged.size > 0 && sign < 0) this.forget({ file: number, offset });
+  }
+
+  /** The damage at this place no longer matters. */
+  forget({ file, offset }: Place): void {
+    const id = idOfPlace(file, offset);
+    if (this.awaited === this.damaged.get(id)) this.awaited = null;
+    this.damaged.delete(id);
+  }
+
+  has(damage: Damage): boolean {
+    return this.damaged.get(idOfPlace(damage.file, damage.offset)) === damage;
+  }
+
+  /** The number of files that have a damaged value. */
+  get damagedFiles(): number {
+    return this.damaged.size && new Set(this.damaged.values().map(({ file }) => file)).size;
   }
 
   /** Makes the view of a stub one of a private copy of its key and value. */
   borrow(view: RecordView): void {
     const [number, offset] = [fileOfStub(view), offsetOfStub(view)];
+    if (number === LOST_FILE) throw new DamagedValue(this, view);
     const early = this.prefetched.size > 0 ? this.prefetched.get(idOfPlace(number, offset)) : null;
     const isRight = (item: Uint8Array): boolean => holdsValue(item, view);
     const bytes =
@@ -169,15 +229,13 @@ export class ColdValues {
   #read(stub: RecordView, at: number, length: number, isRight: Check): Uint8Array {
     const [file, offset] = [this.files.get(fileOfStub(stub))!, offsetOfStub(stub)];
     const bytes = this.#allocate(length);
-    let isRead = false;
     for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
-      isRead = this.readNow!(file.name, offset + at, bytes);
-      if (!isRead || !isRight(bytes)) continue;
+      if (!this.readNow!(file.name, offset + at, bytes) || !isRight(bytes)) continue;
       this.blockingReads++;
       this.onRead?.(length, true);
       return bytes;
     }
-    throw new DamagedValue(this, file, offset, isRead);
+    throw new DamagedValue(this, stub);
   }
 
   #allocate(length: number): Uint8Array {
@@ -206,8 +264,8 @@ export class ColdValues {
   }
 }
 
-/** Rule 3. */
-function holdsValue(item: Uint8Array, stub: RecordView): boolean {
+/** Whether the stored item has the value of the stub (rule 3). */
+export function holdsValue(item: Uint8Array, stub: RecordView): boolean {
   const valueAt = keyOffsetOf(stub) + stub.keyBytes;
   const end = valueAt + stub.valueBytes;
   return end <= item.length && crc32c(item, valueAt, end) === stub.valueCrc;

@@ -9,6 +9,8 @@ import { getU16, getU32 } from '../../../base/bytes.ts';
 import { equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { type Budget, WORK } from '../../budget/budget.ts';
 import { type Cells, EMPTY, ORDER, type Span } from '../../commands/collection.ts';
+import { LOST_FILE } from '../cold/file-format.ts';
+import { DamagedValue } from '../cold/values.ts';
 import type { KeyHash } from '../table/key-hash.ts';
 import { newRecordView, type RecordView, readRecord, STUB } from '../table/record.ts';
 import {
@@ -491,13 +493,33 @@ export class Cursor {
     const id = this.space.pages.idAt(address);
     if (this.#borrowed?.id !== id) {
       const record = newRecordView();
-      readRecord(part.source, this.space.pages.slab.offsetAt(address), record);
+      try {
+        readRecord(part.source, this.space.pages.slab.offsetAt(address), record);
+      } catch (error) {
+        if (error instanceof DamagedValue) error.cursor = this;
+        if (!(error instanceof DamagedValue) || error.file !== LOST_FILE) throw error;
+        failOnUse(part, error);
+        return;
+      }
       this.#borrowed = { id, record };
       this.space.pages.slab.cold.blobBytes += record.valueBytes;
     }
     part.source = this.#borrowed.record.bytes;
     part.at = this.#borrowed.record.valueAt;
   }
+}
+
+/**
+ * A cursor loads each cell that it meets, also to replace or remove it. So a lost blob fails a command only
+ * when that uses its bytes. The part is an ordinary one again as soon as it gets other bytes.
+ */
+function failOnUse(part: Part, error: DamagedValue): void {
+  Object.defineProperty(part, 'source', {
+    get() {
+      throw error;
+    },
+    set: (value) => Object.defineProperty(part, 'source', { value, writable: true }),
+  });
 }
 
 /** Gives a blob the zeros back that old-pages.ts has trimmed. */

@@ -6,8 +6,10 @@ import type { Times } from '../../commands/cells/expiring-fields.ts';
 import { type CollectionType, TYPE } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { BORROWED_BYTES_MAX } from '../cold/borrowed.ts';
+import type { KeyName } from '../cold/value-id.ts';
 import type { StoreState } from '../state.ts';
 import type { KeyHash } from '../table/key-hash.ts';
+import { HEAD_ONLY } from '../table/record.ts';
 import type { Draft } from '../transactions/draft.ts';
 import type { DraftKey } from '../transactions/draft-key.ts';
 import type { Workspace } from './cursor.ts';
@@ -80,8 +82,15 @@ export class DraftCollections implements Workspace {
     return this.#used - length;
   }
 
-  /** The collection of a key that exists and has one. */
-  of(key: DraftKey): OpenCollection {
+  /** The name of the key whose collection has this cursor, or null. */
+  nameOf(cursor: object | null): KeyName | null {
+    const key = this.#open.find(({ sequences }) => sequences.some((it) => it === cursor))?.key;
+    if (key == null) return null;
+    return { database: key.database, key: key.key.slice(key.keyAt, key.keyAt + key.keyBytes) };
+  }
+
+  /** The collection of a key that exists and has one. With HEAD_ONLY, it may lack the cells of its small sequences. */
+  of(key: DraftKey, isHeadOnly = false): OpenCollection {
     if (key.collection !== null) return key.collection;
     const held = this.#held;
     if (held?.key === key) {
@@ -92,7 +101,7 @@ export class DraftCollections implements Workspace {
     }
     const collection = this.#take(COLLECTION_TYPES[key.type]!, key.database);
     this.countSequences(collection.type.orders.length);
-    if (key.isUnread) this.#draft.borrowed.add(this.#draft.store.slab, key);
+    if (key.isUnread && !isHeadOnly) this.#draft.borrowed.add(this.#draft.store.slab, key);
     collection.open(key.value, key.valueAt);
     collection.key = key;
     key.collection = collection;
@@ -141,7 +150,7 @@ export class DraftCollections implements Workspace {
   discard(key: DraftKey): void {
     if (key.type === TYPE.LEASE) this.endLease(key);
     const isStored = key.exists && key.type !== TYPE.STRING && key.collection === null;
-    if (isStored && key.value[key.valueAt + TYPED.TREES] !== 0) this.of(key);
+    if (isStored && key.value[key.valueAt + TYPED.TREES] !== 0) this.of(key, HEAD_ONLY);
     key.collection?.drop();
     key.collection = null;
     key.type = TYPE.STRING;

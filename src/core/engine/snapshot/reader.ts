@@ -15,7 +15,7 @@ import { SINCE } from '../../capabilities.ts';
 import { CELL_PART_BYTES_MAX } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { SESSION_WINDOW } from '../../types.ts';
-import { storedBytesOf } from '../cold/file-format.ts';
+import { LOST_FILE } from '../cold/file-format.ts';
 import { newStub } from '../cold/stubs.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { Removals } from '../removals.ts';
@@ -279,8 +279,8 @@ export class SnapshotReader {
     const { place, skeleton } = readStubItem(source);
     if (source.valueBytes === 0 || source.valueBytes > CELL_PART_BYTES_MAX) return false;
     this.#checkType(skeleton.at);
-    if (slab.cold.has(place, storedBytesOf(source))) {
-      this.valueFiles.add(place.file);
+    if (slab.cold.admits(place.file)) {
+      if (place.file !== LOST_FILE) this.valueFiles.add(place.file);
       table.store(newStub(slab, source, place, skeleton));
     } else this.fault = 'LACKS_VALUES';
     return true;

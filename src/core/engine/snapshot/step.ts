@@ -112,6 +112,7 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.loading = null;
   state.vacated = null;
   state.ceilings.bases = null;
+  state.slab.cold.givesUp = false;
   state.settings = head.settings;
   state.configuration = head.meta.configuration;
   state.appliedIndex = head.meta.index;

@@ -19,6 +19,7 @@
 import { assert } from '../../../base/assert.ts';
 import { concatBytes, putU32, putU64 } from '../../../base/bytes.ts';
 import { PAGES } from '../../types.ts';
+import { LOST_FILE } from '../cold/file-format.ts';
 import { Sum } from '../digest.ts';
 import type { Removals } from '../removals.ts';
 import type { Session, Sessions } from '../sessions/sessions.ts';
@@ -117,7 +118,7 @@ export class SnapshotWriter {
     if (record.revision > this.#revisionMax(table)) return;
     if (this.#hasPassed(table)) return;
     putRecord(this.#recordSink, record, table.database);
-    if (record.isCold) this.valueFiles.add(fileOfStub(record));
+    if (record.isCold) this.#noteFile(record);
     this.#written.add(table.elementOf(table.address));
     this.#recordsWritten++;
     if (this.#recordSink.bodyBytes >= BLOCK_TARGET_BYTES_MAX) this.#seal(this.#recordSink);
@@ -234,10 +235,14 @@ export class SnapshotWriter {
     readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record, HEAD_ONLY);
     if (this.#record.revision > this.#revisionMax(source)) return;
     putRecord(this.#recordSink, this.#record, source.database);
-    if (this.#record.isCold) this.valueFiles.add(fileOfStub(this.#record));
+    if (this.#record.isCold) this.#noteFile(this.#record);
     source.hashRecord(address);
     this.#written.add(source.elementOf(address));
     this.#recordsWritten++;
+  }
+
+  #noteFile(stub: RecordView): void {
+    if (fileOfStub(stub) !== LOST_FILE) this.valueFiles.add(fileOfStub(stub));
   }
 
   #writeEnd(): void {

@@ -126,6 +126,10 @@ export class ScriptRunner {
     this.#fuelUsed = 0;
     this.#run.script = NOTHING;
     this.#run.table = null;
+    // A damaged value ends a request in the middle of its script.
+    this.#paused?.drop();
+    this.#paused = null;
+    this.#host.effects = null;
     this.#host.release();
   };
 

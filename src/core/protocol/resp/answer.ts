@@ -2,7 +2,9 @@
  * The output side of a Redis connection: writes the reply to one request, exactly once. The reply
  * to a blocking request may change the connection's state, and lets it resume.
  */
+
 import type { ErrorCode } from '../../../base/errors.ts';
+import { decodeUtf8 } from '../../../base/text.ts';
 import {
   failureText,
   loadingText,
@@ -46,7 +48,8 @@ export class RespAnswers {
     const status = lane.status[row]!;
     if (status > STATUS.CONDITION_FAILED) {
       const isStuck = status === STATUS.QUOTA_EXCEEDED && this.#isEvicting();
-      this.failure(statusCode(status), isStuck ? NOTHING_TO_EVICT : null);
+      const named = status === STATUS.VALUE_DAMAGED ? decodeUtf8(lane.value(row)) : '';
+      this.failure(statusCode(status), isStuck ? NOTHING_TO_EVICT : named || null);
       return;
     }
     // The two most frequent replies need no reader of rows.

@@ -2,6 +2,7 @@
 
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
+import { awaitValue } from '../../../engine/cold/damage.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { HEAD_ONLY, readRecord } from '../../../engine/table/record.ts';
 import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
@@ -24,7 +25,8 @@ export function coveredName(state: StoreState, address: number, definition: Defi
 
 /**
  * Analyzes a key as it is stored, even if it has expired. `bytes` is what the key counts towards the quota.
- * It uses the draft, so no request may be running, and no pages may be uncommitted.
+ * It uses the draft, so no request may be running, and no pages may be uncommitted. It waits for a damaged
+ * value, and a key with a lost one counts as missing.
  */
 export function* analyzeStored(
   state: StoreState,
@@ -34,14 +36,43 @@ export function* analyzeStored(
   fingerprint = '',
 ): Job<{ readonly outcome: Outcome; readonly bytes: number }> {
   const { draft } = state.scratch.transaction;
-  draft.begin(state);
-  draft.logTime = 0;
-  const key = findKey(draft, name);
-  const source = sourceOf(draft, key, definition, 'stored');
-  const outcome = yield* analyze(definition, source, meter, fingerprint);
-  const bytes = key.logicalBytes;
-  draft.end();
-  return { outcome, bytes };
+  for (;;) {
+    draft.begin(state);
+    draft.logTime = 0;
+    const attempt = new Attempt(meter);
+    try {
+      const key = findKey(draft, name);
+      const source = sourceOf(draft, key, definition, 'stored');
+      const outcome = yield* analyze(definition, source, attempt, fingerprint);
+      const bytes = key.logicalBytes;
+      draft.end();
+      return { outcome, bytes };
+    } catch (error) {
+      draft.end();
+      meter.spend(-attempt.work);
+      if (!awaitValue(state, error)) return { outcome: null, bytes: 0 };
+      yield;
+    }
+  }
+}
+
+/** The work of a step is replicated, so an attempt that has met a damaged value must take its own back. */
+class Attempt implements Meter {
+  work = 0;
+  readonly #meter: Meter;
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
+
+  spend(work: number): void {
+    this.work += work;
+    this.#meter.spend(work);
+  }
+
+  get isDue(): boolean {
+    return this.#meter.isDue;
+  }
 }
 
 /** Makes the index hold the key as it is stored. The conditions of `analyzeStored` hold. */

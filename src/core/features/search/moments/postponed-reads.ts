@@ -15,6 +15,7 @@
 import { equalBytes } from '../../../../base/bytes.ts';
 import { COMMAND_FLAG, type CommandView } from '../../../command.ts';
 import { latin1 } from '../../../commands/arguments.ts';
+import { DamagedValue } from '../../../engine/cold/values.ts';
 import { type Events, renewHooks } from '../../../engine/hooks.ts';
 import type { Postponed } from '../../../engine/roles.ts';
 import type { StoreState } from '../../../engine/state.ts';
@@ -57,9 +58,19 @@ export class PostponedReads implements Postponed {
   get hooks(): Partial<Events> {
     if (this.kept.length === 0) return {};
     return {
-      pageChanging: (_, address) => this.#keepPage(address),
-      recordChanging: (_, table) => this.#keepRecord(table),
+      pageChanging: (_, address) => this.#orStartOver(() => this.#keepPage(address)),
+      recordChanging: (_, table) => this.#orStartOver(() => this.#keepRecord(table)),
     };
+  }
+
+  /** A commit cannot wait for a damaged value that only a moment needs, so the reads are forgotten. */
+  #orStartOver(keep: () => void): void {
+    try {
+      keep();
+    } catch (error) {
+      if (!(error instanceof DamagedValue)) throw error;
+      this.#setKept([]);
+    }
   }
 
   has(label: Uint8Array): boolean {
@@ -127,7 +138,13 @@ export class PostponedReads implements Postponed {
   }
 
   #runSlice(read: SlicedRead, lane: ResultLane): boolean {
-    return read.run(this.#state.budget.limit / SLICES_PER_TURN, lane);
+    try {
+      return read.run(this.#state.budget.limit / SLICES_PER_TURN, lane);
+    } catch (error) {
+      this.running = null;
+      this.#drop(read);
+      throw error;
+    }
   }
 
   #continue(read: SlicedRead, lane: ResultLane): void {

@@ -59,6 +59,7 @@ function capacityFields(capacity: Capacity | null): Fields {
     apex_cold_blocking_reads: capacity.blockingReads,
     apex_value_file_bytes: capacity.fileBytes,
     apex_value_files_damaged: capacity.damagedFiles,
+    apex_values_lost: capacity.lostValues,
     apex_cache_bytes: capacity.cacheBytes,
     apex_cache_limit: capacity.cacheLimitBytes,
     apex_first_limit: capacity.limits[0]?.name ?? 'unknown',

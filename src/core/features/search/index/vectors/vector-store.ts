@@ -1,8 +1,9 @@
 /** The packed vectors of all indexes of a store, and the searches in them (ADR 0121). */
 
-import type { Budget } from '../../../../budget/budget.ts';
 import type { Job } from '../../../../budget/job.ts';
 import type { KeySpace } from '../../../../commands/key-space.ts';
+import { identify } from '../../../../engine/cold/damage.ts';
+import { DamagedValue } from '../../../../engine/cold/values.ts';
 import type { StoreState } from '../../../../engine/state.ts';
 import type { Attribute, Definition } from '../../definitions/definition.ts';
 import { NO_DOCUMENT } from '../../definitions/reader.ts';
@@ -23,13 +24,13 @@ export class VectorStore {
   readonly #indexes = new Map<string, IndexVectors>();
   readonly #stored: StoredDocuments;
   readonly #builds: Builds;
-  readonly #budget: Budget;
+  readonly #state: StoreState;
   readonly #allocate: Allocate;
 
   constructor(state: StoreState, builds: Builds) {
     this.#stored = new StoredDocuments(state, builds);
     this.#builds = builds;
-    this.#budget = state.budget;
+    this.#state = state;
     this.#allocate = state.config.allocate;
   }
 
@@ -86,10 +87,16 @@ export class VectorStore {
     );
     if (definition === undefined) return;
     const vectors = this.of(definition);
-    const budget = this.#budget;
+    const { budget } = this.#state;
     const end = budget.spent + LOAD_WORK * documents;
     budget.exempt(() => {
-      while (!vectors.isComplete && budget.spent < end) vectors.loadNext();
+      try {
+        while (!vectors.isComplete && budget.spent < end) vectors.loadNext();
+      } catch (error) {
+        // A later slice loads that document, once it is repaired.
+        if (!(error instanceof DamagedValue)) throw error;
+        identify(this.#state, error);
+      }
     });
   }
 

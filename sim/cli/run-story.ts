@@ -6,6 +6,8 @@ import { type RunSpec, type SeedReport, specFor } from './report.ts';
 import { NO_OBSERVERS, runOne } from './run-one.ts';
 import { columns, mermaid, sentences } from './story.ts';
 
+/** The whole message stands above the story. */
+const LONG_LINE = /^(.{100}).+/;
 const SENTENCES_MAX = 120;
 const DRAWN_MAX = 60;
 /** The largest simulated cluster. */
@@ -26,7 +28,7 @@ export function runWithStory(seed: string, spec: RunSpec): SeedReport {
     ({ timeMs }) => report.shape === null || timeMs <= report.sinceMs,
   );
   if (report.verdict === 'violation') {
-    const what = `${report.checker}: ${headline(report)}`;
+    const what = `${report.checker}: ${headline(report).replace(LONG_LINE, '$1…')}`;
     happenings.push({ timeMs: report.sinceMs, node: 0, what, target: 0 });
   }
   return { ...report, story: storyOf(happenings, report.shape?.nodes ?? 0) };

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Schedule } from '../run/schedule.ts';
-import { configOfSeed } from '../run/seed-config.ts';
+import { configOfSeed, NODE_FEATURES } from '../run/seed-config.ts';
 import { type Answer, EXIT, exitOf, type Print, seedJson } from './answer.ts';
 import type { Request, Task } from './arguments.ts';
 import { SeedThread } from './pool.ts';
@@ -38,6 +38,8 @@ export async function shrinkSeed(
     );
     const { story } = await thread.run({ seed, spec: shrunk.spec, view: 'story' });
     print(failureText(shrunk.report, spec, mutant?.id ?? null));
+    for (const name of shrunk.report.shape?.features ?? [])
+      print(`It does not fail without ${name}: see ${NODE_FEATURES[name]!.code}.`);
     for (const line of story) print(line);
     return written(seed, mutant?.id ?? null, shrunk, print);
   } finally {

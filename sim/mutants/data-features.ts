@@ -4,7 +4,7 @@ import { mutantsOf } from './mutant.ts';
 export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   {
     id: 'DATA1',
-    tier: 2,
+    tier: 1,
     violates: ['SMS'],
     note: 'a cache at its size evicts again for an excess whose victims are still in flight',
     edits: [
@@ -17,7 +17,7 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   },
   {
     id: 'DATA2',
-    tier: 2,
+    tier: 1,
     violates: ['SMS'],
     note: 'a cache evicts its most used keys first',
     edits: [
@@ -30,7 +30,7 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   },
   {
     id: 'DATA3',
-    tier: 2,
+    tier: 1,
     violates: ['SMS'],
     note: 'a key that gets the same value again while that leaves memory keeps its old revision',
     edits: [
@@ -43,7 +43,7 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   },
   {
     id: 'DATA4',
-    tier: 2,
+    tier: 1,
     violates: ['LIN'],
     note: 'a request overtakes an earlier one of its connection that waits for a cold value',
     edits: [
@@ -56,9 +56,8 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   },
   {
     id: 'DATA5',
-    tier: 2,
+    tier: 1,
     violates: ['LIN'],
-    also: ['delivery'],
     note: 'a blocking pop takes from the last of its keys that get elements at once',
     edits: [
       {
@@ -70,9 +69,8 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   },
   {
     id: 'DATA6',
-    tier: 2,
+    tier: 1,
     violates: ['LIN'],
-    also: ['delivery'],
     note: 'what was popped for a client that has gone returns to the other end of its list',
     edits: [
       {
@@ -84,7 +82,7 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   },
   {
     id: 'DATA7',
-    tier: 2,
+    tier: 1,
     violates: ['SMS', 'LIN'],
     note: 'WATCH misses a key that came and went, if that key was removed once before',
     edits: [
@@ -97,7 +95,7 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
   },
   {
     id: 'DATA8',
-    tier: 2,
+    tier: 1,
     violates: ['SMS', 'LIN'],
     note: 'a word that stays in a changed document keeps its old frequency and positions',
     edits: [

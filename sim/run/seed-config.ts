@@ -15,17 +15,33 @@ const VALUE_FILES_PERMILLE = 600;
 const defaultsOf = (...names: (keyof typeof NODE_DEFAULTS)[]): Partial<NodeKnobs> =>
   Object.fromEntries(names.map((name) => [name, NODE_DEFAULTS[name]]));
 
-/** What nodes do only under small limits, and the knobs under which they do not. A failure that needs one points at its code. */
-export const NODE_FEATURES: Readonly<Record<string, Partial<NodeKnobs>>> = {
-  'cold-values': defaultsOf('storeMemoryBytesMax'),
-  'paused-commands': defaultsOf('turnWorkMax'),
-  'frequent-snapshots': defaultsOf('snapshotLogBytes', 'snapshotLogEntries', 'snapshotLogWork'),
+interface NodeFeature {
+  /** The knobs under which a short run does not reach it. */
+  readonly off: Partial<NodeKnobs>;
+  /** Where to look if a failure needs it. */
+  readonly code: string;
+}
+
+/** What nodes do only under small limits. */
+export const NODE_FEATURES: Readonly<Record<string, NodeFeature>> = {
+  'cold-values': {
+    off: defaultsOf('storeMemoryBytesMax'),
+    code: 'src/node/values and src/core/engine/cold',
+  },
+  'paused-commands': {
+    off: defaultsOf('turnWorkMax'),
+    code: 'src/core/budget, and each loop that yields to it',
+  },
+  'frequent-snapshots': {
+    off: defaultsOf('snapshotLogBytes', 'snapshotLogEntries', 'snapshotLogWork'),
+    code: 'src/node/snapshots and src/core/engine/snapshot',
+  },
 };
 
 export function featuresOf({ node }: RunConfig): string[] {
   const isOn = (off: Partial<NodeKnobs>): boolean =>
     Object.entries(off).some(([knob, value]) => node[knob as keyof NodeKnobs] !== value);
-  return Object.keys(NODE_FEATURES).filter((name) => isOn(NODE_FEATURES[name]!));
+  return Object.keys(NODE_FEATURES).filter((name) => isOn(NODE_FEATURES[name]!.off));
 }
 
 export function configOfSeed(seed: string, isDense: boolean, overrides: RunOverrides): RunConfig {
@@ -33,7 +49,7 @@ export function configOfSeed(seed: string, isDense: boolean, overrides: RunOverr
   const drawn = isDense ? drawDenseConfig(seed, streams, overrides) : drawWide(streams, overrides);
   const { off, clients } = overrides.schedule;
   const node = { ...drawn.node };
-  for (const name of off) Object.assign(node, NODE_FEATURES[name]);
+  for (const name of off) Object.assign(node, NODE_FEATURES[name]?.off);
   const isOn = (name: string): boolean =>
     !off.includes(name) && (name !== 'queues' || clients !== 0);
   return { ...drawn, node, workloads: drawn.workloads.filter(isOn) };

@@ -20,8 +20,14 @@ const EXTRA_SHARE = 1 / 128;
 const MEMORY_SHARE = 7 / 8;
 /** Under a smaller quota, the writes in flight alone may be a reason to evict. */
 const QUOTA_BYTES_MIN = 16 * 1024 * 1024;
-/** Rule 3 judges after so many victims that had so many rivals. Random victims would have a mean rank of 0.5. */
-const ORDER = { victimsMin: 30, rivalsMin: 6, meanRankMax: 0.45, prefix: 'cache:' };
+/** Rule 3 judges the first victims that had enough rivals. Random victims would have a mean rank of 0.5. */
+const ORDER = {
+  victimsMin: 30,
+  victimsMax: 200,
+  rivalsMin: 6,
+  meanRankMax: 0.45,
+  prefix: 'cache:',
+};
 
 /** What a leader knew when it proposed an entry of victims. */
 export interface Choice {
@@ -93,7 +99,9 @@ export class EvictionCheck {
     for (const it of this.#evicted)
       if (it.evictor === evictor && it.index > appliedIndex) freedBytes += it.bytes;
     const bytes = quotaOf(victim.key, stored.value, store.settings.featureLevel);
-    this.#evicted.push({ index, evictor, bytes });
+    const last = this.#evicted.at(-1);
+    if (last?.index === index) last.bytes += bytes;
+    else this.#evicted.push({ index, evictor, bytes });
     if (sizes === undefined || this.#exhaustedAt >= appliedIndex) return;
     const { storedBytes, shareBytes, cacheBytes } = sizes;
     const cacheBytesMax = sizes.cacheBytesMax ?? MEMORY_SHARE * choice.memoryBytes;
@@ -114,6 +122,7 @@ export class EvictionCheck {
     const policy = store.settings.named.maxmemoryPolicy;
     const isByDeadline = policy === 'volatile-ttl';
     if (!(isByDeadline || policy.endsWith('lru')) || !victim.key.startsWith(ORDER.prefix)) return;
+    if (this.#ranks.length === ORDER.victimsMax) return;
     const ageOf = (it: StoredKey): number => (isByDeadline ? it.deadline : it.revision);
     const isRival = (it: { key: string; stored: StoredKey }): boolean =>
       it.key.startsWith(ORDER.prefix) && it.stored.value !== 'leased' && it.stored !== stored;

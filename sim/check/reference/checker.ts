@@ -47,6 +47,8 @@ const DIGEST_BYTES = 8;
 const ENTRIES_PER_COMPARISON = 40;
 /** The same between two runs of the store's own checks on the witness. */
 const ENTRIES_PER_SELF_CHECK = 100;
+/** Those checks visit all data, so this many bytes of it delay them by an entry. */
+const BYTES_PER_ENTRY = 2_000;
 const SHOWN_KEYS_MAX = 3;
 /** How many chain values are kept. A replica that lags further gets a snapshot. */
 const CHAINS_MAX = 20_000;
@@ -101,7 +103,9 @@ export class ReferenceChecker {
         throw error;
       }
       this.#log.add({ entry: next, timeUs: this.#nowUs(), revision: this.#store?.revision ?? 0 });
-      if (this.#index >= this.#soundAt + ENTRIES_PER_SELF_CHECK) this.#checkWitness();
+      const pause =
+        ENTRIES_PER_SELF_CHECK + (this.#store?.keys.logicalBytes ?? 0) / BYTES_PER_ENTRY;
+      if (this.#index >= this.#soundAt + pause) this.#checkWitness();
     }
   }
 

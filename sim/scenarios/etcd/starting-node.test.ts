@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { NOBODY, type NodeId } from '../../../src/base/units.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
+import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { ENUMERATIONS } from '../../../src/core/protocol/grpc/messages.ts';
 import { FRAME, PREFACE } from '../../../src/core/protocol/http/frames.ts';
 import { startScenario } from '../directed.ts';
@@ -75,6 +76,27 @@ test('a node sends clients away while it reads its log, lacks a leader and catch
   expect(dialled.text.charCodeAt(3)).toBe(FRAME.SETTINGS);
   expect(scenario.replica(id)!.store.appliedIndex).toBeGreaterThan(100);
   expect(signsOf(scenario, id)).toEqual(STARTED);
+  scenario.finish();
+});
+
+test('a node that catches up is no linked replica, and does not stand in for a dead master', () => {
+  const settings = { named: { ...USUAL_NAMED, followerRole: 'replica' } } as const;
+  const scenario = startScenario(3, { appendEntriesMax: 1, settings }, { clients: 0 });
+  scenario.converge();
+  const id = scenario.follower();
+  scenario.takeFirstSnapshot(id);
+  scenario.powerOff(id);
+  for (let n = 0; n < 100; n++) scenario.request((client) => client.put(`${n}`, 'v'));
+  scenario.start(id);
+  scenario.until(() => (scenario.replica(id)?.raft.leader ?? NOBODY) !== NOBODY, { stepUs: 50 });
+  const held = scenario.others(id).map((other) => scenario.hold(other, id));
+  expect.soft(ask(scenario, id, 'INFO replication\r\n')).toContain('master_link_status:down');
+
+  scenario.until(() => scenario.replica(id)!.raft.leader === NOBODY);
+  const master = ask(scenario, id, 'SENTINEL GET-MASTER-ADDR-BY-NAME shop\r\n');
+  expect.soft(master).not.toMatch(/^\*2/);
+  expect(signsOf(scenario, id)).toEqual(STARTING);
+  for (const hold of held) scenario.release(hold);
   scenario.finish();
 });
 

@@ -2,8 +2,8 @@
  * The cluster as clients of Sentinel and of Redis Cluster see it.
  *
  * 1. The master is the leader of group 0. All nodes agree on it, and it has a quorum.
- * 2. During an election a node names itself. It holds requests until there is a leader, while a
- *    client that was sent to the dead one would use up its retries.
+ * 2. During an election a node names itself, unless it starts or stops. It holds requests until there
+ *    is a leader, while a client that was sent to the dead one would use up its retries.
  * 3. A node that is cut off names none. Nor does the last leader, which may have just lost its quorum.
  */
 
@@ -77,7 +77,8 @@ export function placeOf(node: DirectoryView, id: NodeId): Place {
 function masterOf(node: DirectoryView): NodeId {
   if (isCutOff(node)) return NOBODY;
   const leader = reachableLeader(node);
-  const mayStandIn = node.stopping === null && node.directory.announced?.id !== node.config.id;
+  const isServing = node.stopping === null && !node.connections.outage.isStarting;
+  const mayStandIn = isServing && node.directory.announced?.id !== node.config.id;
   return leader === NOBODY && mayStandIn ? node.config.id : leader;
 }
 

@@ -17,7 +17,8 @@ const tellsRoles = ({ directory }: Server): boolean => directory.named().followe
 
 function roleOf(server: Server): Role {
   const { isCutOff, appliedIndex: offset } = server.status();
-  if (!tellsRoles(server)) return isCutOff ? { kind: 'cut-off' } : { kind: 'alone', offset };
+  if (isCutOff) return { kind: 'cut-off' };
+  if (!tellsRoles(server)) return { kind: 'alone', offset };
   const { self, master, replicas } = server.directory.topology();
   if (master === null) return { kind: 'cut-off' };
   if (master.id !== self.id) return { kind: 'replica', offset, master };

@@ -41,9 +41,9 @@ const allGiven = (path: string, args: readonly string[], NODE_OPTIONS = ''): str
     .trimEnd()
     .split('\n');
 
-const HEAP_LIMIT = '--max-old-space-size-percentage=75';
+const isHeapLimit = (word: string): boolean => word.startsWith('--max-old-space-size');
 const given = (path: string, args: readonly string[]): string[] =>
-  allGiven(path, args).filter((word) => word !== HEAP_LIMIT);
+  allGiven(path, args).filter((word) => !isHeapLimit(word));
 
 const main = join(root, 'src/main.ts');
 const isHeapFlag = (word: string): boolean => /^--(initial-heap|min-semi|heap-growing)/.test(word);
@@ -71,8 +71,8 @@ test.each([
 test.each(['serve', 'recover'])(
   'the heap of kv %s follows the memory, unless NODE_OPTIONS limits it',
   (command) => {
-    expect(allGiven(kv, [command])[0]).toBe(HEAP_LIMIT);
-    expect(allGiven(kv, [command], '--max-old-space-size=512')).not.toContain(HEAP_LIMIT);
+    expect(allGiven(kv, [command])[0]).toMatch(/^--max-old-space-size(-percentage)?=[1-9]\d+$/);
+    expect(allGiven(kv, [command], '--max-old-space-size=512').filter(isHeapLimit)).toEqual([]);
   },
 );
 
@@ -80,6 +80,7 @@ const HAS_MOUNTS = spawnSync('unshare', ['--mount', '--map-root-user', 'true']).
 
 test.runIf(HAS_MOUNTS).each([
   ['0::/a/b', 'a/memory.max', 'a/b/memory.high'],
+  ['0::/c/d', 'c/memory.max', 'other/memory.high'],
   ['4:memory:/docker/a\n0::/', 'memory/memory.limit_in_bytes', 'memory/memory.soft_limit_in_bytes'],
 ])(
   'in the cgroup %j, the heap follows the hard limit and not the soft one',

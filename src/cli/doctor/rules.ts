@@ -12,7 +12,6 @@ const SYNC_MEDIAN_MS_MAX = 10;
 const SYNC_P99_MS_MAX = 100;
 /** With fewer, the median is that of the node's start, and p99 is the slowest of all. */
 const SYNCS_MIN = { median: 10, p99: 100 };
-/** A node's sockets, and its reserve for files. */
 const CLOCK_MS_MAX = 1000;
 /** Beyond this a node does not run for leader. */
 const CLOCK_MS_FATAL = 5000;

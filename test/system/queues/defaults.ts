@@ -161,10 +161,14 @@ export async function throughRollingRestart(fixture: Fixture): Promise<string> {
     for (const { runs } of loads) runs.supervise();
     return loads.reduce((sum, { runs }) => sum + runs.total, 0);
   });
-  const figures = loads.map(
-    ({ queue, added, missing, repeats, runs }) =>
-      `${queue.name}: ${added.length} jobs, ${missing.length} dropped or set aside after reading, ${repeats} twice, ${runs.restarts} restarts`,
-  );
+  const setAside: Partial<Record<ProgramName, string>> = {
+    Celery: await ask(cluster, 1, 'EVAL_RO', UNACKED_BY_CELERY, '0'),
+    RQ: await ask(cluster, 1, 'EVAL_RO', ABANDONED_BY_RQ, '0'),
+  };
+  const figures = loads.map(({ queue, added, missing, repeats, runs }) => {
+    const kept = missing.filter((job) => setAside[queue.name]?.includes(`'${job}'`)).length;
+    return `${queue.name}: ${added.length} jobs, ${missing.length - kept} dropped, ${kept} kept as started or failed, ${repeats} twice, ${runs.restarts} restarts`;
+  });
   const lost = sidekiq.missing.filter((job) => !sidekiqDrops(sidekiq.queue, job));
   const report = figures.join('. ');
   demand(lost.length === 0, `${report}. Lost: ${lost.slice(0, 20).join(' ')}`);
@@ -188,6 +192,9 @@ async function lostJobs(cluster: Cluster, loads: readonly Load[]): Promise<strin
   }
   return lost;
 }
+
+/** Celery restores these tasks itself, after its visibility timeout. */
+const UNACKED_BY_CELERY = "return table.concat(redis.call('hvals', 'unacked'), ' ')";
 
 /** RQ gives a job up if its connection breaks after the job's start, and keeps it for an operator to requeue. */
 const ABANDONED_BY_RQ = `local found = {}

@@ -1,7 +1,7 @@
 /** Bugs that lose an element of a queue, or leave a client waiting beside one. */
 import { mutantsOf } from './mutant.ts';
 
-export const WAITER_MUTANTS = mutantsOf('cluster', [
+const IN_WIDE_SEEDS = mutantsOf('cluster', [
   {
     id: 'BL1',
     tier: 'directed',
@@ -100,6 +100,9 @@ export const WAITER_MUTANTS = mutantsOf('cluster', [
       },
     ],
   },
+]);
+
+const IN_DENSE_SEEDS = mutantsOf('dense', [
   {
     id: 'PUSH1',
     tier: 2,
@@ -129,3 +132,5 @@ export const WAITER_MUTANTS = mutantsOf('cluster', [
     ],
   },
 ]);
+
+export const WAITER_MUTANTS = [...IN_WIDE_SEEDS, ...IN_DENSE_SEEDS];

@@ -21,6 +21,7 @@ const JOBS_MAX = 60;
 const [IDLE_SHARE, PUSH_SHARE] = [3, 2];
 /** Long enough for a return to commit. */
 const RETURN_US = 300_000;
+const LAST_ROUND = { ms: 7_000, stepUs: 50_000 };
 
 const isError = ({ kind }: RespReply): boolean => kind === '-';
 
@@ -138,7 +139,15 @@ export class ProxiedWorker extends JobClient {
     else if (this.#caller.isOverdue) this.#caller.connection.close(true);
   }
 
-  end(): void {
+  /** Most runs are shorter than the proxy's timeout. So it ends its last round, unless that takes too long. */
+  end(isLive: boolean): void {
+    const { scenario } = this;
+    const isOver = (): boolean => {
+      if (this.#next !== null) this.step();
+      return this.#next === null && this.#caller?.isOver !== false;
+    };
+    if (isLive && IDLE_SHARE * scenario.knobs.redeliverMs < LAST_ROUND.ms)
+      scenario.wait(isOver, LAST_ROUND);
     this.#caller?.connection.close(true);
   }
 

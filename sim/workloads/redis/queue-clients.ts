@@ -30,7 +30,7 @@ const QUEUE_EVENT = eventKind('queues');
 /** Mean intervals between the steps of these clients. 0: the run has none. */
 const INTERVALS_MS = [0, 30, 100, 250];
 const POOL_INTERVAL_MS = 20;
-const JOB_INTERVAL_MS = 200;
+const JOB_INTERVAL_MS = 40;
 const ELEMENTS_MAX = 400;
 const PRODUCERS = 2;
 const CONSUMERS = 5;
@@ -153,7 +153,7 @@ export class QueueClients {
     const consumers = this.#consumers.filter((it) => it !== null);
     for (const caller of this.#producers) caller?.disconnect();
     this.#jobs?.scheduler.end();
-    this.#jobs?.worker.end();
+    this.#jobs?.worker.end(isLive);
     if (isLive && this.#contents() !== null) this.#judge(consumers);
     for (const { caller } of consumers) caller.disconnect();
     scenario.pass(1);

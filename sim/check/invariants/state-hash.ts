@@ -56,9 +56,10 @@ function contentOf(state: StoreState): Content {
 }
 
 /** Call when `state` has applied entries since the last check. */
-function checkContent({ contents }: GroupRecord, state: StoreState): void {
+function checkContent({ contents, reference }: GroupRecord, state: StoreState): void {
   const { appliedIndex } = state;
   const content = contentOf(state);
+  reference.checkDigest(state, content.low);
   const known = contents.get(appliedIndex);
   if (known === undefined) contents.set(appliedIndex, content);
   else compare(known, content, appliedIndex);

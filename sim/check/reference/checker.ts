@@ -9,7 +9,7 @@
  * witness.ts compares collections. This finds bugs that all replicas share, which comparing replicas with each other cannot.
  */
 import { InvariantViolation } from '../../../src/base/assert.ts';
-import { putU32, putU64 } from '../../../src/base/bytes.ts';
+import { getU32, putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { ceilingsAt, decodeCeilings } from '../../../src/core/ceilings.ts';
@@ -56,6 +56,8 @@ const CHAINS_MAX = 20_000;
 interface Chain {
   readonly low: number;
   readonly high: number;
+  /** The lower half of the digest of all records. Null: the feature level has none. */
+  readonly digestLow: number | null;
 }
 
 export class ReferenceChecker {
@@ -65,7 +67,7 @@ export class ReferenceChecker {
   #index = 0;
   #store: ReferenceStore | null = null;
   #witness: Witness | null = null;
-  #chain: Chain = { low: 0, high: 0 };
+  #chain: Chain = { low: 0, high: 0, digestLow: null };
   readonly #chains = new Map<number, Chain>();
   readonly #ahead = new Map<number, Uint8Array>();
   readonly #comparedAt = new WeakMap<StoreState, number>();
@@ -193,7 +195,8 @@ export class ReferenceChecker {
     bytes.set(statuses, statusesAt);
     const hash = new Wyhash(0, 0);
     hash.hash(bytes, 0, bytes.length);
-    this.#chain = { low: hash.low, high: hash.high };
+    const digestLow = hasDigest ? getU32(bytes, CHAIN_HEAD_BYTES) : null;
+    this.#chain = { low: hash.low, high: hash.high, digestLow };
     this.#chains.set(this.#index, this.#chain);
     this.#chains.delete(this.#index - CHAINS_MAX);
   }
@@ -214,6 +217,12 @@ export class ReferenceChecker {
     if (appliedIndex < this.#index || appliedIndex < comparedAt + ENTRIES_PER_COMPARISON) return;
     this.#comparedAt.set(state, appliedIndex);
     this.checkWholeState(state);
+  }
+
+  /** A record may also change after its entry, for example while it moves. The chain shows that only later. */
+  checkDigest(state: StoreState, digestLow: number): void {
+    const expected = this.#chains.get(state.appliedIndex)?.digestLow ?? null;
+    if (expected !== null && expected !== digestLow >>> 0) this.#explain(state);
   }
 
   /** Compares the whole state, if the replica and the reference are at the same index. */

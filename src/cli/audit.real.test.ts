@@ -156,6 +156,19 @@ test('a delete by pattern counts, goes in steps with one record, and has the rig
   expect((await trail('count=1')).entries).toMatchObject([{ change: 'DELETE other' }]);
 });
 
+test('a delete by pattern removes indexed documents one by one', async () => {
+  const keys = Array.from({ length: 40 }, (_, n) => `manual:${n}`);
+  await resp(['FT.CREATE', 'manuals', 'PREFIX', '1', 'manual:', 'SCHEMA', 'body', 'TEXT']);
+  await resp(...keys.map((key) => ['HSET', key, 'body', 'text']));
+  const { store } = stage.members.find(({ id }) => id === follower)!.daemon.node.state.groups[0]!;
+  await client.call(['DBSIZE']);
+  const before = store.revision;
+  expect((await http('POST delete-matching?pattern=manual:*')).body.deleted).toBe(keys.length);
+  await client.call(['DBSIZE']);
+  expect(store.revision - before).toBeGreaterThanOrEqual(keys.length);
+  await resp(['FT.DROPINDEX', 'manuals']);
+});
+
 test('the undo of FT.DROPINDEX DD restores the keys with its prefix, and a drop without DD has no record', async () => {
   await resp(INDEX, ['FT.DROPINDEX', 'i', 'DD'], INDEX.with(1, 'j'), ['FT.DROPINDEX', 'j']);
   const [entry] = (await trail('count=1')).entries;

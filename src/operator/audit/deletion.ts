@@ -5,6 +5,8 @@
  * 2. The first page that has keys to delete waits for a record in the audit trail.
  * 3. A later page needs no record if this node has just handed out its cursor for the same deletion.
  *    Any other cursor gets a new one, so no request can avoid it.
+ * 4. Beside a search index, each key gets its own DEL. One for a whole page of documents would hold up
+ *    other clients, and could exceed the limit on indexing.
  */
 
 import { remember } from '../../base/lists.ts';
@@ -13,6 +15,7 @@ import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { WORD_BYTES_MAX } from '../../core/commands/audit.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { Replicas } from '../../runtime/node-facts.ts';
 import { type Answer, json, LOGIN_ENDED, malformed, refusal } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
@@ -24,15 +27,18 @@ export const VISITS_PER_STEP = 2000;
 const SAMPLE_KEYS = 10;
 const RUNNING_MAX = 64;
 const PAUSE_MS_MAX = 60_000;
+const OPEN_DELETES_MAX = 32;
 const DEL = latin1Bytes('DEL');
 
 export class Deletions {
+  readonly #node: Replicas;
   readonly #trail: TrailWriter;
   readonly #clock: Clock;
   /** The next steps of recorded deletions, and until when each may come. The oldest is first. */
   readonly #expected = new Map<string, number>();
 
-  constructor(trail: TrailWriter, clock: Clock) {
+  constructor(node: Replicas, trail: TrailWriter, clock: Clock) {
+    this.#node = node;
     this.#trail = trail;
     this.#clock = clock;
   }
@@ -59,7 +65,14 @@ export class Deletions {
       const refused = isRecorded ? null : await this.#trail.deleting(caller, db, pattern);
       if (refused !== null) return refused;
       if (!caller.isValid()) return LOGIN_ENDED;
-      found.deleted = Number(await connector.client.call([DEL, ...keys], { db }));
+      const remove = (some: Uint8Array[]) => connector.client.call([DEL, ...some], { db });
+      const hasIndexes =
+        db === 0 && this.#node.groups.some((it) => it.store.hooks.derived !== null);
+      const parts = hasIndexes ? keys.map((key) => [key]) : [keys];
+      while (parts.length > 0) {
+        const counts = await Promise.all(parts.splice(0, OPEN_DELETES_MAX).map(remove));
+        for (const count of counts) found.deleted += Number(count);
+      }
     }
     this.#expected.delete(stepAt(from));
     if (found.cursor !== null && (isRecorded || keys.length > 0)) {

@@ -19,7 +19,7 @@ const COUNT_MAX = KINDS.length * RECORDS_MAX;
 const NODES_MAX = 3;
 
 interface Parts {
-  readonly node: NodeFacts<'roster'>;
+  readonly node: NodeFacts<'roster' | 'groups'>;
   readonly clock: Clock;
   readonly keys: Keys;
   readonly connectors: LocalConnectors;
@@ -27,8 +27,8 @@ interface Parts {
 }
 
 export function auditRoutes(parts: Parts): Route[] {
-  const { keys, trail, clock } = parts;
-  const deletions = new Deletions(trail, clock);
+  const { node, keys, trail, clock } = parts;
+  const deletions = new Deletions(node, trail, clock);
   const remove = keys.inDatabase((exchange, db) => deletions.step(exchange, db));
   const read: Route['answer'] = (exchange, caller) =>
     keys.guarded(() => listTrail(parts, exchange, caller!));

@@ -19,7 +19,6 @@ import {
   someKey,
 } from '../../core/commands/row.ts';
 import { peekCollection } from '../../core/engine/collections/peek.ts';
-import type { StoreState } from '../../core/engine/state.ts';
 import { LARGE_BYTES } from '../../core/engine/table/large-keys.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/range.ts';
 import {
@@ -28,7 +27,6 @@ import {
   isIndexable,
   NAME_BYTES_MAX,
 } from '../../core/features/search/definitions/definition.ts';
-import type { SearchIndexes } from '../../core/features/search/index/search-indexes.ts';
 import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
@@ -68,22 +66,6 @@ function spanningWork(
 /** The work for one byte of a document in this index. Most of that of a text is for the lists of its words. */
 const indexedByteWork = ({ attributes }: Definition): number =>
   attributes.some(({ type }) => type === 'TEXT') ? 32 * WORK.STEP : 2 * WORK.STEP;
-
-/** The work of changing a key of so many bytes in the indexes that cover it. */
-function documentWork(search: SearchIndexes, key: KeyName, bytesOf: () => number): number {
-  const start = latin1(key.source.subarray(key.at, key.at + Math.min(key.bytes, NAME_BYTES_MAX)));
-  const indexes = search.catalog.indexes.filter((index) => coversKey(index, start));
-  if (indexes.length === 0) return WORK.KEY;
-  const byteWork = indexes.reduce((sum, index) => sum + indexedByteWork(index), 0);
-  return Math.min(Math.max(search.meanWork, byteWork * bytesOf()), WORK_MAX);
-}
-
-/** A write of any type, such as DEL or SET, may take a stored document out of its indexes. */
-function removalWork(store: StoreState, key: KeyName): number {
-  const stored = key.database === 0 ? peekCollection(store, 0, key) : null;
-  if (stored === null || !isIndexable(stored.type)) return 0;
-  return documentWork(searchOf(store), key, () => stored.bytes);
-}
 
 const WORD_WORK = 16 * WORK.STEP;
 /** The work of compiling one byte of a script. */
@@ -132,6 +114,8 @@ export function localWork(node: RequestsView, requests: RequestLane, row: number
 /** Each estimate also notes how large the request may leave its values. So ask only once. */
 export class Estimator {
   readonly sizes = new ValueSizes();
+  /** Whether some group has a search index. The caller sets it before it asks about a write. */
+  hasIndexes = false;
   readonly #recent = new RecentCells();
   readonly #key: KeyName = { source: NO_BYTES, at: 0, bytes: 0, database: 0 };
 
@@ -142,11 +126,7 @@ export class Estimator {
     const key = this.#keyAt(head.keyAt, head.keyBytes);
     const isSwap = operation === OPERATION.COMPARE_AND_SWAP;
     let work = isSwap || operation === OPERATION.GET ? this.sizes.sizeOf(node, key) : 0;
-    const replaces = operation !== OPERATION.GET && operation !== OPERATION.INCREMENT;
-    for (let at = 0; replaces && at < node.groups.length; at++) {
-      const { store } = node.groups[at]!;
-      if (store.hooks.derived !== null) work += removalWork(store, key);
-    }
+    if (this.hasIndexes && operation !== OPERATION.GET) work += this.#indexingWork(node, key);
     if (operation === OPERATION.APPEND) return SLOW_PATH_WORK + this.#append(node, key, valueBytes);
     this.sizes.noteValue(node, key, valueBytes);
     const isDirect = operation === OPERATION.GET || operation === OPERATION.PUT;
@@ -157,12 +137,11 @@ export class Estimator {
     this.#key.source = step.bytes;
     this.#key.database = database;
     if (usesKey(step.operation)) {
-      let work = WORK.KEY + this.#keyStepWork(node, step);
-      for (let at = 0; at < node.groups.length; at++) {
-        const { store } = node.groups[at]!;
-        if (store.hooks.derived !== null) work += this.#stepIndexingWork(store, step);
-      }
-      return work;
+      const work = WORK.KEY + this.#keyStepWork(node, step);
+      if (!this.hasIndexes || !isWriting(step.operation)) return work;
+      const own = work + this.#indexingWork(node, this.#keyAt(step.keyAt, step.keyBytes));
+      if (!hasTarget(step.operation)) return own;
+      return own + this.#indexingWork(node, this.#keyAt(step.valueAt, step.valueBytes));
     }
     return this.#isShortScan(node, step) ? WORK.KEY * step.second : node.config.limits.openWorkMax;
   }
@@ -175,44 +154,43 @@ export class Estimator {
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW))
       return spanningWork(node, command, args);
     let work = WORK.KEY;
-    for (let at = 0; (command.flags & COMMAND.WRITES) !== 0 && at < node.groups.length; at++) {
-      const { store } = node.groups[at]!;
-      const search = store.hooks.derived === null ? null : searchOf(store);
-      if (search?.isUsed === true && database === 0)
-        work += this.#indexingWork(node, search, command, args);
-    }
+    if (this.hasIndexes && hasFlag(command, COMMAND.WRITES))
+      work += this.#keysIndexingWork(node, command, args);
     if (command.cost === 'cells') return work + this.#cellsWork(node, command, args);
     if (command.cost === 'documents') return work + this.#documentsWork(node, command, args);
     return work + this.#valuesWork(node, command, args);
   }
 
-  /**
-   * In each index that covers it, a key costs what its bytes would as text, or what such keys have cost
-   * lately. Whether the write changes an indexed field is known only afterwards.
-   */
-  #indexingWork(
-    node: RequestsView,
-    search: SearchIndexes,
-    command: Command,
-    args: Arguments,
-  ): number {
-    const mayIndex = INDEXED_GROUPS.includes(command.group);
+  #keysIndexingWork(node: RequestsView, command: Command, args: Arguments): number {
+    const added = INDEXED_GROUPS.includes(command.group) ? args.spanBytes : null;
     let work = 0;
-    someKey(command, args, (_, word) => {
-      const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
-      const bytesOf = (): number => this.sizes.cellsOf(node, key).bytes + args.spanBytes;
-      work += mayIndex ? documentWork(search, key, bytesOf) : removalWork(search.state, key);
+    someKey(command, args, ({ at, bytes }, word) => {
+      work += this.#indexingWork(node, this.#keyAt(at[word]!, bytes[word]!), added);
       return work >= WORK_MAX;
     });
     return Math.min(work, WORK_MAX);
   }
 
-  /** A step can remove, replace or move a document. */
-  #stepIndexingWork(store: StoreState, step: TxReader): number {
-    if (!isWriting(step.operation)) return 0;
-    const work = removalWork(store, this.#keyAt(step.keyAt, step.keyBytes));
-    if (!hasTarget(step.operation)) return work;
-    return work + removalWork(store, this.#keyAt(step.valueAt, step.valueBytes));
+  /**
+   * In each index that covers it, a key costs what its bytes would as text, or what such keys have cost
+   * lately. Whether the write changes an indexed field is known only afterwards. `addedBytes` is null for a
+   * write that makes no document. Such a write, like SET, may still take a stored one out of its indexes.
+   */
+  #indexingWork(node: RequestsView, key: KeyName, addedBytes: number | null = null): number {
+    let work = 0;
+    for (const { store } of node.groups) {
+      if (key.database !== 0 || store.hooks.derived === null) continue;
+      if (addedBytes === null && !isIndexable(peekCollection(store, 0, key)?.type ?? -1)) continue;
+      const { catalog, meanWork } = searchOf(store);
+      const end = key.at + Math.min(key.bytes, NAME_BYTES_MAX);
+      const start = latin1(key.source.subarray(key.at, end));
+      const indexes = catalog.indexes.filter((index) => coversKey(index, start));
+      const bytes =
+        indexes.length === 0 ? 0 : this.sizes.cellsOf(node, key).bytes + (addedBytes ?? 0);
+      const byteWork = indexes.reduce((sum, index) => sum + indexedByteWork(index), 0);
+      work += indexes.length === 0 ? WORK.KEY : Math.max(meanWork, byteWork * bytes);
+    }
+    return Math.min(work, WORK_MAX);
   }
 
   release(): void {
@@ -272,17 +250,10 @@ export class Estimator {
       return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
     const namedBytes = this.sizes.hasHuge(node) ? this.#largestNamed(node, args) : 0;
     let work = node.scriptCosts.estimate(args, node.now, namedBytes) + WORD_WORK * args.count;
+    if (!this.hasIndexes || !hasFlag(command, COMMAND.WRITES)) return work;
     // Indexing follows a script, so its recent runs do not show that work.
-    for (
-      let group = 0;
-      (command.flags & COMMAND.WRITES) !== 0 && group < node.groups.length;
-      group++
-    ) {
-      const { store } = node.groups[group]!;
-      const end = store.hooks.derived === null ? 0 : Math.min(args.count, SCRIPT_WORDS_MAX);
-      for (let word = 3; word < end; word++)
-        work += removalWork(store, this.#keyAt(args.at[word]!, args.bytes[word]!));
-    }
+    for (let word = 3; word < Math.min(args.count, SCRIPT_WORDS_MAX); word++)
+      work += this.#indexingWork(node, this.#keyAt(args.at[word]!, args.bytes[word]!));
     return work;
   }
 

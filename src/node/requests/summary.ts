@@ -10,7 +10,7 @@
  * One pass over any of them fills the same fields. A node has one summary, so its fields are valid
  * only until the next request is read. Sending a request may read it, or others.
  *
- * 1. The intake calls `accept` once for each request, to learn its cost. A plain GET or PUT is mostly not
+ * 1. The intake calls `accept` once for each request, to learn its cost. Most plain GETs and PUTs are not
  *    read, and nor are words that the RESP parser still holds.
  * 2. With several groups, the same pass notes the group of an ordinary request in the request's row.
  *    So most requests reach the log without another pass.
@@ -143,13 +143,15 @@ export class Summary {
     const operation = requests.operation[row]!;
     const bytes = requests.bytes[row]!;
     const base = WORK.KEY + bytes;
-    let isSmall =
+    let hasIndexes = false;
+    for (let at = 0; operation !== OPERATION.GET && at < node.groups.length; at++)
+      hasIndexes ||= node.groups[at]!.store.hooks.derived !== null;
+    this.#estimator.hasIndexes = hasIndexes;
+    // A PUT may replace a document of a search index.
+    const isSmall =
       operation === OPERATION.GET
         ? !this.#estimator.sizes.hasLarge(node)
-        : operation === OPERATION.PUT && bytes < LARGE_BYTES;
-    // A PUT may replace a document of a search index.
-    for (let at = 0; operation === OPERATION.PUT && at < node.groups.length; at++)
-      isSmall &&= node.groups[at]!.store.hooks.derived === null;
+        : operation === OPERATION.PUT && bytes < LARGE_BYTES && !hasIndexes;
     if (isSmall) return base;
     if (operation === 0) return base + localWork(node, requests, row);
     const ring = node.ring?.isSplit === true ? node.ring : null;

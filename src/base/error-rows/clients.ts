@@ -101,8 +101,8 @@ export const REQUESTS = {
   ),
   DOCUMENT_TOO_LARGE: notApplied(
     EXIT.ERROR,
-    'A hash or JSON document would be too large for a search index that covers its key, for example with more than 65,536 different words. The request changed nothing.',
-    'Split the document over several keys, or keep the large value in a field that is not indexed. docs/reference/limits.md has the limits of one document.',
+    'A hash or JSON document of the request is too large for a search index that covers its key. An index takes at most 65,536 different words, stems, tags and numbers of one document, 256 KiB in one word or tag, 1,000,000 words, about 8 MiB of text, and 64 MiB of vectors. The request changed nothing.',
+    'Split the document over several keys, or keep the large value in a field that is not indexed. FT._LIST and FT.INFO show the indexes, with their prefixes and fields.',
   ),
   SCRIPT_WORK_LIMIT: notApplied(
     EXIT.ERROR,

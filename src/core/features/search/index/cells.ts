@@ -303,17 +303,6 @@ export class DocumentCell implements DocumentSizes {
     return terms;
   }
 
-  /** The positions of the attributes that a partial document lacks. */
-  leftOut(): number[] {
-    const positions: number[] = [];
-    for (const reader = this.#atTerms(); reader.at < reader.end;) {
-      const { source, at } = reader.counted();
-      if (source[at]! >= KIND.WORD.charCodeAt(0)) break;
-      if (source[at] === KIND.LEFT_OUT.charCodeAt(0)) positions.push(source[at + 2]!);
-    }
-    return positions;
-  }
-
   /** What follows KIND.END in the place of the last term. */
   #packedPart(): Span {
     const reader = this.#atTerms();

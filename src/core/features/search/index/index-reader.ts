@@ -8,7 +8,6 @@ import { WORK } from '../../../budget/budget.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import { hasCapability } from '../../../engine/databases.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
@@ -74,8 +73,6 @@ export class IndexReader {
   readonly #state: StoreState;
   readonly #draft: Draft;
   readonly #overlay: Overlay;
-  /** Whether the feature level has partial documents. */
-  readonly #hasPartials: boolean;
   /** The attributes that `whyPartial` has found whole. */
   readonly #whole = new Set<Attribute>();
   /** It stands at the document that was looked up last. */
@@ -100,7 +97,6 @@ export class IndexReader {
     this.areSizesExact = overlay.hidden.size === 0;
     this.builtAttributes = overlay.builtAttributes;
     this.listsExpired = overlay.listsExpired;
-    this.#hasPartials = hasCapability(draft.store, SINCE.completeSearches);
   }
 
   /** It refuses an attribute that some documents still lack. */
@@ -120,7 +116,7 @@ export class IndexReader {
 
   /** Returns the text of that error, or null. A key that the caller may not read is in no result, so it does not count. */
   whyPartial(attribute: Attribute, keys: KeySpace): string | null {
-    if (!this.#hasPartials || this.#whole.has(attribute)) return null;
+    if (keys.level < SINCE.completeSearches || this.#whole.has(attribute)) return null;
     const list = this.#cells(leftOutTerm(attribute));
     for (let document = list.next(); document !== NO_DOCUMENT; document = list.next()) {
       const key = this.keyOf(document);

@@ -78,20 +78,19 @@ export class IndexTree extends StoredTree {
     return totalsIn(definition, this.get(headOf(definition) + KIND.TOTALS));
   }
 
+  /** What follows `start` in each key that begins with it. The cursor stands at that cell, and the caller may change the tree. */
+  *keysAfter(start: string): Generator<string, void> {
+    for (let from = start; this.rankOf(from) < this.count;) {
+      const cell = textIn(this.key);
+      if (!cell.startsWith(start)) return;
+      yield cell.slice(start.length);
+      from = `${cell}\x00`;
+    }
+  }
+
   /** The first keys that wait to become partial documents of this index. */
   waitingIn(definition: Definition, most: number): string[] {
-    const start = headOf(definition) + KIND.WAITING;
-    const keys: string[] = [];
-    for (
-      let rank = this.rankOf(start);
-      keys.length < most && rank < this.count;
-      this.seek(++rank)
-    ) {
-      const cell = textIn(this.key);
-      if (!cell.startsWith(start)) break;
-      keys.push(cell.slice(start.length));
-    }
-    return keys;
+    return [...this.keysAfter(headOf(definition) + KIND.WAITING).take(most)];
   }
 
   /** What one index counts towards the quota. */

@@ -229,7 +229,7 @@ export class SearchIndexes implements Derived, Meter {
     }
     this.#stale.length = 0;
     if (this.#isRaised) yield* this.#listOversized();
-    this.isBehind = false;
+    this.#isRaised = this.isBehind = false;
   }
 
   *#listOversized(): Job {
@@ -238,7 +238,6 @@ export class SearchIndexes implements Derived, Meter {
       yield* update.listOversized(index);
     update.finish();
     this.settle(update);
-    this.#isRaised = false;
   }
 
   /** Returns its work. A key that has only lost fields stays among those that a dropped index deletes. */

@@ -176,12 +176,8 @@ export class IndexUpdate implements Meter {
   *listOversized(definition: Definition): Job {
     const { tree } = this;
     const head = headOf(definition);
-    for (let from = head + KIND.FAILURE; tree.rankOf(from) < tree.count;) {
-      const cell = textIn(tree.key);
-      if (!cell.startsWith(head + KIND.FAILURE)) break;
-      const key = cell.slice((head + KIND.FAILURE).length);
+    for (const key of tree.keysAfter(head + KIND.FAILURE)) {
       if (isTooLarge(textIn(tree.value))) tree.put(head + KIND.WAITING + key, '');
-      from = `${cell}\x00`;
       this.spend(WORK.KEY + key.length);
       if (this.isDue) yield;
     }
@@ -217,7 +213,7 @@ export class IndexUpdate implements Meter {
     const keepsTexts = analysis?.kept === 'texts';
     const keptWords = keepsTexts ? old!.packedWords : undefined;
     const oldTerms = new Set(old?.terms(!keepsTexts));
-    const wasPartial = old !== null && old.leftOut().length > 0;
+    const wasPartial = oldTerms.values().some((term) => term.startsWith(KIND.LEFT_OUT));
     if (wasPartial && failure === null) tree.delete(head + KIND.FAILURE + key);
     this.work += TERM_WORK * Math.max(oldTerms.size, analysis?.terms.size ?? 0);
     yield* this.#replaceTerms(definition, document, oldTerms, analysis?.terms ?? NO_TERMS);

@@ -84,7 +84,7 @@ export class Evaluator {
         return yield* this.#union(plan.lists, (list) => this.#word(list, plan.weight, candidates));
       case 'spelled': {
         const hits = yield* this.matches(plan.part, candidates);
-        return yield* spelledAmong(this.#index, this.#meter, plan, hits);
+        return yield* spelledAmong(this.#index, this.#meter, plan.spelling, hits);
       }
       case 'lists': {
         const score = this.#scorer === null ? 0 : plan.weight;

@@ -22,8 +22,7 @@ import type { Search } from './matches.ts';
 import { LOOKUP_STEPS } from './meter.ts';
 import type { OptionReader } from './options.ts';
 import type { Plan } from './plan.ts';
-import { hasProximity } from './proximity.ts';
-import { isSpelled } from './spelling.ts';
+import { hasRow, isSpelled } from './spelling.ts';
 import type { Term } from './syntax.ts';
 
 /** The limit on FRAGS. */
@@ -86,10 +85,9 @@ interface Token {
 
 type WordsPlan = Plan & { readonly kind: 'words' };
 
-/** What must stand in a row: parts of the plan, or the terms of a `spelled` one. */
+/** What must stand in a row: parts of the plan, or the terms of a spelling. */
 type Row = readonly WordsPlan[] | readonly Term[];
 
-const IN_A_ROW = { slop: 0, isInOrder: true } as const;
 /** What may lie between two pieces of one word. */
 const PIECE_GAP = /^(?:[!-~]|[\xc2-\xf4][\x80-\xbf]+)?$/;
 
@@ -112,23 +110,11 @@ interface Fragment {
 const continues = (token: Token, next: Token): boolean =>
   next.isJoined || (next.isMatch && next.from === token.to);
 
-const isInARow = (plan: Plan): boolean =>
-  plan.kind === 'and' && plan.proximity?.slop === 0 && plan.proximity.isInOrder;
-
-/** The parts of a union or an intersection. Those that are one word or one phrase share a group. */
-function groupsIn(plan: Plan, hasRows: boolean): Plan[][] {
-  const groups: Plan[][] = [];
-  const parts = 'parts' in plan ? plan.parts : [];
-  const mayJoin = plan.kind === 'and' && hasRows;
-  const isPhrase = isInARow(plan) && parts.every(({ kind }) => kind === 'words');
-  for (const part of parts) {
-    const last = groups.at(-1);
-    const follows = part.kind === 'words' && (isPhrase || part.follows);
-    if (mayJoin && follows && last?.[0]?.kind === 'words') last.push(part);
-    else groups.push([part]);
-  }
-  return groups;
-}
+const isPhrase = (plan: Plan): plan is Plan & { readonly parts: readonly WordsPlan[] } =>
+  plan.kind === 'and' &&
+  plan.proximity?.slop === 0 &&
+  plan.proximity.isInOrder &&
+  plan.parts.every(({ kind }) => kind === 'words');
 
 function attributesOf(definition: Definition, option: Highlight | Summary | null): Set<Attribute> {
   const named = option?.fields?.map(
@@ -206,23 +192,21 @@ export class Excerpts {
     };
     const matched = new Set<number>();
     const wanted = new Set<string>();
-    const rows: Row[] = [];
+    const rows = new Set<Row>();
     const rules = wordRulesOf(index.definition, attribute.name);
     // A row of names has the empty word, which no text shows.
     const hasRows = meter.keys.level >= SINCE.completeSearches && rules !== 'names';
     for (const parts: Plan[] = [plan]; parts.length > 0;) {
       const part = parts.pop()!;
-      if (part.kind === 'optional') parts.push(part.part);
-      if (part.kind === 'spelled' && part.attributes.includes(attribute)) rows.push(part.terms);
-      for (const group of groupsIn(part, hasRows)) {
-        // Pieces that need not stand in a row have matched wherever they are, unless the document has them so.
-        const isRow =
-          group.length > 1 &&
-          (isInARow(part) || (yield* hasProximity(meter, group, document, IN_A_ROW)));
-        if (isRow) rows.push(group as WordsPlan[]);
-        else for (const inner of group) parts.push(inner);
-      }
       if (meter.isDueAfter(1)) yield;
+      const terms = part.spelling?.attributes.includes(attribute) ? part.spelling.terms : null;
+      if (terms !== null && (rows.has(terms) || (yield* hasRow(meter, terms, text)))) {
+        rows.add(terms);
+        continue;
+      }
+      if (part.kind === 'optional') parts.push(part.part);
+      if (hasRows && isPhrase(part)) rows.add(part.parts);
+      else for (const inner of 'parts' in part ? part.parts : []) parts.push(inner);
       if (part.kind !== 'words') continue;
       for (const { open, fields } of part.lists) {
         if (fields?.has(attribute.position) === false) continue;

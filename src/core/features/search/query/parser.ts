@@ -30,7 +30,7 @@ import { QUERY_DEPTH_MAX } from './limits.ts';
 import type { QueryOptions } from './options.ts';
 import { ANY_RUN } from './patterns.ts';
 import { boundedPattern, patternTerm, Scanner } from './scanner.ts';
-import { joined, nameClause, namesInRow, phraseWords, splitTerm } from './splitting.ts';
+import { exactTerms, joined, nameClause, namesInRow, phraseWords, splitTerm } from './splitting.ts';
 import type { Clause, Nearest, Query, Term } from './syntax.ts';
 
 export type Dialect = 1 | 2;
@@ -39,8 +39,6 @@ const FUZZY_DISTANCE_MAX = 3;
 const MEANINGLESS = ',.!?/&#+^`<>=';
 /** What the JavaScript library of LangGraph's store writes between a namespace and a key. */
 const WITH_KEY = ')) (@key:{';
-/** Such a mark separates the terms of a query, but `AC/DC` is one word to its reader. */
-const INSIDE_WORD = /^[\w\x80-\xff][,!?/&#+^`<>=][\w\x80-\xff]$/;
 /** A number is one word, with its sign and its point. */
 const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
@@ -60,9 +58,8 @@ class Parser {
   #rules: WordRules;
   /** The text of the last term, with its backslashes. */
   #written = '';
-  /** Whether only a punctuation mark lies between that term and the word before it, or the word after it. */
-  #follows = false;
-  #isFollowed = false;
+  /** The last word such as `AC/DC`, whose pieces are terms of their own, and the offset of its end. */
+  #compound: { readonly terms: readonly Term[]; readonly end: number } = { terms: [], end: 0 };
   #depth = 0;
   #nearest: Nearest | null = null;
 
@@ -229,7 +226,11 @@ class Parser {
     this.#written = text;
     if (scanner.takeAdjacent('*')) return this.#clauseOf(patternTerm(text + ANY_RUN));
     const words = phraseWords(scanner, text, this.#rules);
-    return words.length === 0 && text !== '' ? joined('or', []) : { kind: 'phrase', words };
+    if (words.length === 0 && text !== '') return joined('or', []);
+    const part: Clause = { kind: 'phrase', words };
+    const isOneWord = this.#rules === 'unicode' && words.length > 1 && !text.includes(' ');
+    if (!isOneWord || scanner.level < SINCE.completeSearches) return part;
+    return { kind: 'compound', part, terms: exactTerms(words) };
   }
 
   #fuzzy(): Term {
@@ -241,7 +242,7 @@ class Parser {
     return { kind: 'fuzzy', text, distanceMax };
   }
 
-  #wordOrParameter(): string {
+  #wordOrParameter(isSuffix = false): string {
     const scanner = this.#scanner;
     if (scanner.peek() === '$') {
       this.#written = scanner.parameterText();
@@ -249,7 +250,16 @@ class Parser {
     }
     if (this.#rules === 'plain') return scanner.word();
     if (this.#rules === 'names') return scanner.name();
-    this.#written = scanner.joinedWords();
+    const { at, level, text } = scanner;
+    const isNew = level >= SINCE.completeSearches && at >= this.#compound.end;
+    const whole = isNew ? scanner.compound() : '';
+    // A pattern takes the whole word as one term.
+    const isPattern = isNew && (isSuffix || text[scanner.at] === '*');
+    if (!isPattern) scanner.at = at;
+    this.#written = isPattern ? whole : scanner.joinedWords();
+    const end = at + whole.length;
+    if (scanner.at < end)
+      this.#compound = { terms: exactTerms(phraseWords(scanner, whole, 'unicode')), end };
     return unescaped(this.#written);
   }
 
@@ -260,9 +270,8 @@ class Parser {
       this.#rules === 'plain'
         ? { kind: 'word', term }
         : splitTerm(this.#scanner, term, this.#written, this.#index.stopWords);
-    const isPiece = split.kind === 'word' && (this.#follows || this.#isFollowed);
-    const own: Clause = isPiece ? { kind: 'piece', term, follows: this.#follows } : split;
-    this.#follows = this.#isFollowed = false;
+    const { terms, end } = this.#compound;
+    const own: Clause = this.#scanner.at <= end ? { kind: 'compound', part: split, terms } : split;
     if (this.#synonyms === null || term.kind !== 'exact') return own;
     return joined('or', [own, ...this.#synonymsOf(foldCase(term.text), this.#synonyms)]);
   }
@@ -297,13 +306,9 @@ class Parser {
     }
     const sign = numberEnd >= 0 && scanner.takeAdjacent('-') ? '-' : '';
     const start = scanner.takeAdjacent('*') ? ANY_RUN : '';
-    const text = sign + this.#wordOrParameter();
+    const text = sign + this.#wordOrParameter(start !== '');
     this.#written = sign + this.#written;
     const end = scanner.takeAdjacent('*') ? ANY_RUN : '';
-    if (scanner.level >= SINCE.completeSearches) {
-      this.#follows = INSIDE_WORD.test(scanner.text.slice(Math.max(0, at - 2), at + 1));
-      this.#isFollowed = INSIDE_WORD.test(scanner.text.slice(scanner.at - 1, scanner.at + 2));
-    }
     return start + end === '' ? { kind: 'exact', text } : patternTerm(start + text + end);
   }
 
@@ -321,7 +326,6 @@ class Parser {
       term = this.#term();
       if (term.kind !== 'exact' || foldCase(term.text) === 'ismissing') {
         scanner.at = at;
-        this.#follows = this.#isFollowed = false;
         break;
       }
       scanner.countTerms(1);

@@ -24,6 +24,9 @@ test.each([
   ['state-of-the-art', 'state budget'],
   ['東京2020', '東京 に 2020'],
   ['AC/DC', 'AC unit'],
+  ['N/A', 'apples n'],
+  ['src/a/b.ts', 'src b ts'],
+  ['C++17', 'c 20'],
 ])('every start of %s finds it, and its whole does not find "%s"', (word, other) => {
   const session = indexOf([`the ${word} here`, other]);
   const found = (typed: string): string[] => [
@@ -33,7 +36,7 @@ test.each([
   for (let end = 2; end <= word.length; end++) {
     const typed = word.slice(0, end);
     // A query cannot end with a punctuation mark and a star, but a parameter can.
-    for (const keys of found(typed).slice(Number(/[-.@'/]$/.test(typed))))
+    for (const keys of found(typed).slice(Number(/[-.@'/+]$/.test(typed))))
       expect(keys, typed).toMatch(/^1?01?$/);
   }
   expect(found(word)).toEqual(['0', '0']);
@@ -43,6 +46,12 @@ test('a short piece must stand in its place, also in a suffix, and one byte alon
   const session = indexOf(['XR-200', 'XR-300 costs 200', 'in-house', 'big house']);
   const queries = ['XR-2*', '*R-200', '*n-house', '2*'];
   expect(queries.map((query) => session.keys(query))).toEqual(['0', '0', '2', '']);
+});
+
+test('a prefix that starts with a stop word finds no other word', () => {
+  const session = indexOf(['A-1', 'to-do', "it's", 'is-a', '1999 doors, some apples']);
+  const queries = ['A-1*', 'to-d*', "it's*", 'is-a*'];
+  expect(queries.map((query) => session.keys(query))).toEqual(['0', '1', '2', '']);
 });
 
 test('a prefix finds a stop word in any text of a JSON array', () => {
@@ -73,6 +82,16 @@ test.each([
   ['AC/DC', '[DC] is not like [AC]'],
   ['state-of-the-art', '[state-of-the-art] art'],
   ['plug-i*', 'a plug and a [plug-in]'],
+  ['plug-in', 'a [plug-in] and a plug'],
+  ['plug-in', 'only a [plug]'],
+  ['"on-call"', '[on-call] or a call'],
+  ['on-call', '[on-call] or a call'],
+  ["it's", "[it's] Ann's"],
+  ['A型', '[A型]とB型'],
+  ['AT&T', '[AT&T] or T'],
+  ['AT&T phone', '[AT&T] [phone] T'],
+  ['src/a/b.ts', '[src/a/b.ts] in src'],
+  ['XR–200', '[XR–200] for 200'],
   ['running-shoes', '[run-shoe] shoes'],
   ['"king of spain"', 'a king, the [king] of [Spain]'],
   ['la-la', '[la-la-la] and one la'],

@@ -26,7 +26,14 @@ export interface Proximity {
   readonly isInOrder: boolean;
 }
 
-export type Plan = { readonly size: number } & (
+/** The pieces of one word of the query, and the attributes in which that word counts (spelling.ts). */
+export interface Spelling {
+  readonly terms: readonly Term[];
+  readonly attributes: readonly Attribute[];
+}
+
+/** If a text has the `spelling` of a part, HIGHLIGHT marks that instead of the part's own words. */
+export type Plan = { readonly size: number; readonly spelling?: Spelling } & (
   | { readonly kind: 'all'; readonly weight: number }
   /** `parts` is in the order of the query. */
   | { readonly kind: 'and'; readonly parts: readonly Plan[]; readonly proximity: Proximity | null }
@@ -38,16 +45,9 @@ export type Plan = { readonly size: number } & (
       readonly lists: readonly WordList[];
       readonly weight: number;
       readonly word: string;
-      /** It continues the word of the part before it. */
-      readonly follows: boolean;
     }
-  /** The matches of `part` that have the terms in a row in one of the attributes (spelling.ts). */
-  | {
-      readonly kind: 'spelled';
-      readonly part: Plan;
-      readonly terms: readonly Term[];
-      readonly attributes: readonly Attribute[];
-    }
+  /** The matches of `part` whose text has the spelling. */
+  | { readonly kind: 'spelled'; readonly part: Plan; readonly spelling: Spelling }
   | { readonly kind: 'lists'; readonly lists: readonly List[]; readonly weight: number }
   /** The documents with a number in one of the ranges that passes the test. */
   | {

@@ -199,14 +199,15 @@ export class Planner {
       }
       case 'word':
       case 'name':
+      case 'piece':
         return yield* this.#word(clause.term, scope, clause.kind);
-      case 'piece': {
-        const plan = yield* this.#word(clause.term, scope, clause.kind);
-        return plan?.kind === 'words' ? { ...plan, follows: clause.follows } : plan;
-      }
-      case 'spelled': {
-        const part = (yield* this.#plan(clause.part, scope)) ?? NOTHING;
-        return { ...clause, part, attributes: this.#textsIn(scope), size: part.size };
+      case 'spelled':
+      case 'compound': {
+        const part = yield* this.#plan(clause.part, scope);
+        if (part === null) return null;
+        const spelling = { terms: clause.terms, attributes: this.#textsIn(scope) };
+        if (clause.kind === 'compound') return { ...part, spelling };
+        return { kind: 'spelled', part, spelling, size: part.size };
       }
       case 'phrase':
         return yield* this.#phrase(clause.words, scope);
@@ -263,7 +264,7 @@ export class Planner {
 
   #wordsPlan(all: readonly WordList[], { weight }: Scope, word = ''): Plan {
     const lists = all.filter(({ size, fields }) => size > 0 && fields?.size !== 0);
-    return { kind: 'words', lists, weight, word, follows: false, size: totalSize(lists) };
+    return { kind: 'words', lists, weight, word, size: totalSize(lists) };
   }
 
   #exactWord(word: string, scope: Scope, isStemmed: boolean): Plan | null {

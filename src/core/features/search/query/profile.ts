@@ -33,6 +33,7 @@ const termText = ({ text }: Term): string =>
 
 function factsOf(clause: Clause | undefined): Facts {
   if (clause === undefined) return [];
+  if (clause.kind === 'compound') return factsOf(clause.part);
   const facts: Facts = 'field' in clause ? [['Field', clause.field.name]] : [];
   if ('term' in clause) facts.push(['Term', termText(clause.term)]);
   if (clause.kind === 'phrase') facts.push(['Term', shown(clause.words.join(' '))]);

@@ -27,6 +27,10 @@ export const numberOf = (text: string): number =>
 
 /** One of these between two words belongs to a term, as in `XR-200`, `10:30` and `me@example.com`. An `@` that names a field does not. */
 const JOINER = /[-.:](?=[\w\x80-\xff])|@(?=[\w\x80-\xff])(?![\w\x80-\xff]+(?:\\| *[:|=!<>]))/y;
+/** From level 9, an apostrophe belongs to a term too. */
+const APOSTROPHE = /'(?=[\w\x80-\xff])/y;
+/** These marks separate the terms of a query, but `AC/DC` and `C++17` are each one word to a reader. */
+const INNER_MARKS = /[,!?/&#+^`<>=]{1,2}(?=[\w\x80-\xff])/y;
 const ENDS_WITH_WIDE_BLANK = /(?:\xc2\xa0|\xe3\x80\x80|\xe2\x80[\x80-\x8a\xaf])$/;
 
 export class Scanner {
@@ -131,20 +135,25 @@ export class Scanner {
   /** The word that starts here and those that are joined to it, with their escapes. */
   joinedWords(): string {
     const from = this.at;
-    for (this.word(); this.isAfterWord; this.word()) {
-      JOINER.lastIndex = this.at;
-      if (!JOINER.test(this.text) && !this.#isAtApostrophe) break;
-      this.at++;
-    }
+    const hasApostrophes = this.level >= SINCE.completeSearches;
+    do this.word();
+    while (this.#takeInWord(JOINER) || (hasApostrophes && this.#takeInWord(APOSTROPHE)));
     return this.text.slice(from, this.at);
   }
 
-  /** From level 9, one between two words belongs to a term too. */
-  get #isAtApostrophe(): boolean {
-    const { text, at, level } = this;
-    return (
-      level >= SINCE.completeSearches && text[at] === "'" && isWordByte(text.charCodeAt(at + 1))
-    );
+  /** Like `joinedWords`, but it also passes INNER_MARKS. */
+  compound(): string {
+    const from = this.at;
+    do this.joinedWords();
+    while (this.#takeInWord(INNER_MARKS));
+    return this.text.slice(from, this.at);
+  }
+
+  #takeInWord(mark: RegExp): boolean {
+    mark.lastIndex = this.at;
+    if (!this.isAfterWord || !mark.test(this.text)) return false;
+    this.at = mark.lastIndex;
+    return true;
   }
 
   field(): FieldName {

@@ -1,6 +1,6 @@
 /**
- * Finds a word such as `plug-i*` in the texts themselves. Its last piece may be a stop word there, as
- * in `plug-in`, and an index has no stop words.
+ * Finds a word of several pieces in the texts themselves. An index cannot find all of `plug-in` or `A-1`,
+ * because it has no stop words.
  */
 import type { Job } from '../../../budget/job.ts';
 import { treeIn, valuesOf } from '../definitions/values.ts';
@@ -9,10 +9,8 @@ import { Words } from '../text/words.ts';
 import { Hits } from './hits.ts';
 import { LOOKUP_STEPS, type SearchMeter } from './meter.ts';
 import { ANY_RUN } from './patterns.ts';
-import type { Plan } from './plan.ts';
+import type { Spelling } from './plan.ts';
 import type { Term } from './syntax.ts';
-
-type Spelled = Plan & { readonly kind: 'spelled' };
 
 /** Whether a word of a text is this piece. The piece is folded, and a pattern has one star, at either end. */
 export function isSpelled({ kind, text }: Term, word: string, pair: string | null): boolean {
@@ -20,7 +18,7 @@ export function isSpelled({ kind, text }: Term, word: string, pair: string | nul
   return text.endsWith(ANY_RUN) ? word.startsWith(text.slice(0, -1)) : word.endsWith(text.slice(1));
 }
 
-function* hasRow(meter: SearchMeter, terms: readonly Term[], text: string): Job<boolean> {
+export function* hasRow(meter: SearchMeter, terms: readonly Term[], text: string): Job<boolean> {
   // Each number is how many of the terms end at the word before.
   let begun: number[] = [];
   for (const words = new Words(text, 'unicode'); words.next();) {
@@ -32,24 +30,24 @@ function* hasRow(meter: SearchMeter, terms: readonly Term[], text: string): Job<
   return false;
 }
 
-function* spells(index: IndexReader, meter: SearchMeter, plan: Spelled, document: number) {
+function* spells(index: IndexReader, meter: SearchMeter, word: Spelling, document: number) {
   const source = index.peek(document);
   const tree = yield* treeIn(index.definition, source, meter);
-  for (const attribute of plan.attributes) {
+  for (const attribute of word.attributes) {
     if (attribute.flags.has('NOINDEX')) continue;
     const texts = yield* valuesOf(attribute, source, tree, meter);
     for (const text of Array.isArray(texts) ? texts : [])
-      if (yield* hasRow(meter, plan.terms, text)) return true;
+      if (yield* hasRow(meter, word.terms, text)) return true;
   }
   return false;
 }
 
-export function* spelledAmong(index: IndexReader, meter: SearchMeter, plan: Spelled, hits: Hits) {
+export function* spelledAmong(index: IndexReader, meter: SearchMeter, word: Spelling, hits: Hits) {
   const found = new Hits();
   for (let row = 0; row < hits.count; row++) {
     const document = hits.documents[row]!;
     if (meter.isDueAfter(2 * LOOKUP_STEPS)) yield;
-    if (yield* spells(index, meter, plan, document)) found.add(document, hits.scoreAt(row));
+    if (yield* spells(index, meter, word, document)) found.add(document, hits.scoreAt(row));
   }
   return found;
 }

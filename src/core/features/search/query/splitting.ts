@@ -7,11 +7,11 @@
  * 3. A term with backslashes is found by its words only if they follow each other, and if at least two
  *    of them are no stop words. Otherwise the name `a\.b` would find the name `b`.
  * 4. From level 9, the pieces count as one word for the least length of a prefix, so `XR-2*` has enough, and `’` joins two.
- *    A prefix such as `plug-i*` also finds a stop word, which only the text has (spelling.ts).
+ *    A pattern that has or may have a stop word, such as `A-1*` or `plug-i*`, is tested on the text (spelling.ts).
  */
 import { refuse } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
-import { hasEscapedSeparator, type WordRules, Words } from '../text/words.ts';
+import { hasEscapedSeparator, isPairedWord, type WordRules, Words } from '../text/words.ts';
 import { ANY_RUN, isShortAffix } from './patterns.ts';
 import type { Scanner } from './scanner.ts';
 import { isSpelled } from './spelling.ts';
@@ -70,14 +70,33 @@ function termOf(whole: Term, { text, isPaired, gap, isAtEnd }: Piece, isFirst: b
   return { kind: start + end === '' ? 'exact' : 'pattern', text: start + text + end };
 }
 
-/** Rule 4: the clause for a row of pieces, or else its other pieces beside a stop word that fits its pattern. */
-function orWithStopWord(clause: Clause, terms: Term[], stopWords: ReadonlySet<string>): Clause {
-  const isStop = (term: Term): boolean =>
+export const exactTerms = (words: readonly string[]): Term[] =>
+  words.map((text) => ({ kind: 'exact', text }));
+
+function runsOf(pieces: readonly Piece[], isJoining: (gap: string) => boolean): Piece[][] {
+  const runs: Piece[][] = [];
+  for (const piece of pieces) {
+    if (runs.length > 0 && isJoining(piece.gap)) runs.at(-1)!.push(piece);
+    else runs.push([piece]);
+  }
+  return runs;
+}
+
+/** Rule 4 for one word. `part` is what the index can find of it. */
+function withSpelling(part: Clause, terms: Term[], stopWords: ReadonlySet<string>): Clause {
+  if (terms.length === 1) return part;
+  const isRow = part.kind !== 'and';
+  const hasStop = terms.some(({ text }) => stopWords.has(text) && !isPairedWord(text));
+  const mayBeStop = (term: Term): boolean =>
     term.kind === 'pattern' && stopWords.values().some((word) => isSpelled(term, word, null));
-  const others = terms.filter((term) => !isStop(term));
-  if (others.length === terms.length) return clause;
-  const parts = others.map((term): Clause => ({ kind: 'piece', term, follows: false }));
-  return joined('or', [clause, { kind: 'spelled', part: joined('and', parts), terms }]);
+  const others = terms
+    .filter((it) => !mayBeStop(it))
+    .map((term): Clause => ({ kind: 'piece', term }));
+  const rest = others.length < terms.length ? [joined('and', others)] : [];
+  if (isRow && hasStop && terms.some(({ kind }) => kind === 'pattern'))
+    return { kind: 'spelled', part: joined('or', [part, ...rest]), terms };
+  const own: Clause = isRow && !hasStop ? part : { kind: 'compound', part, terms };
+  return joined('or', [own, ...rest.map((it): Clause => ({ kind: 'spelled', part: it, terms }))]);
 }
 
 /** Rule 1. `stopWords` is null if rule 4 does not apply. */
@@ -87,25 +106,22 @@ function clauseOf(
   isOneRow: boolean,
   stopWords: ReadonlySet<string> | null,
 ): Clause {
-  const rows: Piece[][] = [];
-  for (const piece of pieces) {
-    const isJoined =
-      JOINING_GAP.test(piece.gap) || (stopWords !== null && piece.gap === APOSTROPHE);
-    if (rows.length > 0 && (isOneRow || isJoined)) rows.at(-1)!.push(piece);
-    else rows.push([piece]);
-  }
-  const termAt = (it: Piece): Term => termOf(term, it, it === pieces[0]);
-  const word = (it: Piece): Clause =>
-    stopWords === null
-      ? { kind: 'word', term: termAt(it) }
-      : { kind: 'piece', term: termAt(it), follows: it !== pieces[0] && !BLANK.test(it.gap) };
-  const clauses = rows.map((row): Clause => {
-    const part = joined('and', needed(row).map(word));
-    if (part.kind !== 'and') return part;
-    const inRow: Clause = { kind: 'attributes', part, ...IN_A_ROW };
-    return stopWords === null ? inRow : orWithStopWord(inRow, needed(row).map(termAt), stopWords);
-  });
-  return joined('and', clauses);
+  const termsOf = (run: readonly Piece[]): Term[] =>
+    needed(run).map((it) => termOf(term, it, it === pieces[0]));
+  const joinsRow = (gap: string): boolean =>
+    isOneRow || JOINING_GAP.test(gap) || (stopWords !== null && gap === APOSTROPHE);
+  const rowsIn = (run: readonly Piece[], kind: 'word' | 'piece'): Clause => {
+    const rows = runsOf(run, joinsRow).map((row): Clause => {
+      const parts = termsOf(row).map((it) => ({ kind, term: it }));
+      const part = joined('and', parts);
+      return part.kind === 'and' ? { kind: 'attributes', part, ...IN_A_ROW } : part;
+    });
+    return joined('and', rows);
+  };
+  if (stopWords === null) return rowsIn(pieces, 'word');
+  const words = runsOf(pieces, (gap) => isOneRow || !BLANK.test(gap));
+  const parts = words.map((it) => withSpelling(rowsIn(it, 'piece'), termsOf(it), stopWords));
+  return joined('and', parts);
 }
 
 /** A star at either end of a name stands for whole labels, so `user1*` finds `user1.notes`, but not `user10`. */

@@ -39,12 +39,14 @@ export type Clause =
   /** The words of `part` must be in one of these fields. */
   | { readonly kind: 'fields'; readonly fields: readonly FieldName[]; readonly part: Clause }
   | ({ readonly kind: 'attributes'; readonly part: Clause } & Attributes)
-  /** A name keeps its case, and has no stem. */
-  | { readonly kind: 'word' | 'name'; readonly term: Term }
-  /** A piece of a longer word. A pattern may then be of any length. With `follows`, the clause before it is a piece of the same word. */
-  | { readonly kind: 'piece'; readonly term: Term; readonly follows: boolean }
-  /** The matches of `part` whose text has these terms in a row, with its stop words. */
-  | { readonly kind: 'spelled'; readonly part: Clause; readonly terms: readonly Term[] }
+  /** A name keeps its case, and has no stem. A piece is part of a longer word, so its pattern may be of any length. */
+  | { readonly kind: 'word' | 'name' | 'piece'; readonly term: Term }
+  /** `terms` are all pieces of a word, with its stop words. A match of `part` must have them in a row if the kind is `spelled`. */
+  | {
+      readonly kind: 'spelled' | 'compound';
+      readonly part: Clause;
+      readonly terms: readonly Term[];
+    }
   /** Folded words that must follow each other. Without any, it asks for an empty text. */
   | { readonly kind: 'phrase'; readonly words: readonly string[] }
   | { readonly kind: 'tags'; readonly field: FieldName; readonly terms: readonly Term[] }

@@ -6,7 +6,15 @@ import { Draft } from '../../../../engine/transactions/draft.ts';
 import type { Definition } from '../../definitions/definition.ts';
 import { NO_DOCUMENT, type Vectors } from '../../definitions/reader.ts';
 import { analyze } from '../analysis.ts';
-import { AFTER_DOCUMENTS, DocumentCell, documentIn, headOf, KIND, u32 } from '../cells.ts';
+import {
+  AFTER_DOCUMENTS,
+  DocumentCell,
+  documentIn,
+  headOf,
+  KIND,
+  leftOutTerm,
+  u32,
+} from '../cells.ts';
 import { IndexTree } from '../index-tree.ts';
 import { findKey, sourceOf } from '../key-source.ts';
 import type { Progress } from '../progress.ts';
@@ -46,7 +54,7 @@ export class StoredDocuments {
     if (cell === null) return null;
     const content = new DocumentCell(cell);
     if (content.vectorBytes === 0) return [];
-    const [key, leftOut] = [content.key, content.leftOut()];
+    const [key, terms] = [content.key, content.terms(false)];
     const draft = this.#draft ?? new Draft(state.budget);
     this.#draft = draft;
     draft.begin(state);
@@ -58,7 +66,7 @@ export class StoredDocuments {
     // A step of the first pass that has paused has not yet moved its progress past this key.
     const count = (found.hashHigh >= progress.built && progress.ahead) || progress.passed;
     const attributes = wanted.filter(
-      ({ vector, position }) => vector !== null && position < count && !leftOut.includes(position),
+      (it) => it.vector !== null && it.position < count && !terms.includes(leftOutTerm(it)),
     );
     const spend = (work: number): void => {
       state.budget.spent += work;

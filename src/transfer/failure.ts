@@ -1,5 +1,7 @@
 import { EXIT, type ExitStatus } from '../base/exit.ts';
 import { AccessError } from '../client/access.ts';
+import { LOST_FILE } from '../core/engine/cold/file-format.ts';
+import { DamagedValue } from '../core/engine/cold/values.ts';
 import { exitOnClosedStdout } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
 import { accountOf } from './account.ts';
@@ -60,10 +62,18 @@ export async function runTransfer(
     if (process.exitCode === EXIT.OK) demandWhole(progress);
   } catch (error) {
     progress.erase();
-    if (!(error instanceof TransferFailure)) throw error;
-    progress.say(`error: ${error.message}`);
-    process.exitCode = error.exit;
+    const failure = error instanceof DamagedValue ? lostValueFailure(error) : error;
+    if (!(failure instanceof TransferFailure)) throw error;
+    progress.say(`error: ${failure.message}`);
+    process.exitCode = failure.exit;
   }
+}
+
+/** A tool that cannot leave a lost value out, such as a standby's importer, has met one in its copy of a store. */
+function lostValueFailure({ file }: DamagedValue): TransferFailure | null {
+  if (file !== LOST_FILE) return null;
+  const advice = '`kv backup create FILE` names its key. Drop or replace that value, and try again';
+  return new TransferFailure(EXIT.ERROR, `VALUE_DAMAGED the source has lost a value. ${advice}`);
 }
 
 const TOPICS_MAX = 20;

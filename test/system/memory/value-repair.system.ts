@@ -1,7 +1,10 @@
 /** One value is damaged among many. Its repair moves about its own size between the nodes, and no node restarts. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { closeSync, globSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { connect } from 'node:http2';
 import { join } from 'node:path';
+import type { Address } from '../../../src/client/address.ts';
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { coldCountsOf } from '../harness/cold-values.ts';
@@ -23,6 +26,19 @@ async function total(cluster: Cluster, metric: string): Promise<number> {
   const pages = await Promise.all(cluster.ids.map((id) => cluster.get(id, '/metrics')));
   const samples = pages.join('\n').matchAll(new RegExp(`^${metric}(?:\\{.*\\})? (\\S+)$`, 'gm'));
   return samples.reduce((sum, [, value]) => sum + Number(value), 0);
+}
+
+/** A node shows the bytes that it sends to its peers once etcd's API was called. */
+async function callEtcd({ host, port }: Address): Promise<void> {
+  const session = connect(`http://${host}:${port}`);
+  const path = '/etcdserverpb.Maintenance/Status';
+  const call = session.request({
+    ':method': 'POST',
+    ':path': path,
+    'content-type': 'application/grpc',
+  });
+  await once(call.end(Buffer.alloc(5)).resume(), 'close');
+  session.close();
 }
 
 function damage(cluster: Cluster, id: number, n: number): void {
@@ -50,6 +66,7 @@ systemTest('the repair of one value moves less than 1 MiB', async (fixture) => {
     const isCold = async () => (await coldCountsOf(cluster, id)).coldValues === VALUES;
     await until(`the values of node ${id} are in files`, 120_000, isCold);
   }
+  for (const id of cluster.ids) await callEtcd(cluster.address(id));
   const pids = cluster.ids.map((id) => pidOf(cluster, id));
   const leader = await cluster.untilLeader();
   // A read meets the damage at the leader. The follower meets it in an entry that the others have applied.

@@ -31,6 +31,8 @@ import type { ValuesView } from './view.ts';
 
 /** A replica repairs so many values at once, besides the one that its store waits for. */
 const REPAIRS_MAX = 8;
+/** The next member is asked after so many heartbeats without an answer, or after one if this member was silent before. */
+const ANSWER_HEARTBEATS = 3;
 const RETRY_MS = 1000;
 /** The search for the key of a blob is repeated after so many times `valueSettleMs`. */
 const SEARCH_REST = 6;
@@ -98,7 +100,7 @@ function* ask(node: ValuesView, group: Group, repair: Repair, members: readonly 
     node.now < until && repair.value === null && cold.has(damage) && !cold.isClosing;
   const isSilent = ({ id }: Member): number => Number(node.values.silent.has(id));
   for (const member of members.toSorted((left, right) => isSilent(left) - isSilent(right))) {
-    const until = node.now + node.config.heartbeatMs;
+    const until = node.now + (isSilent(member) ? 1 : ANSWER_HEARTBEATS) * node.config.heartbeatMs;
     if (!isOpen(until)) return;
     node.peers!.send(member, head, [encodeValueId(damage.id)]);
     node.values.silent.add(member.id);

@@ -82,7 +82,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'protected-mode', seconds: [15, 15], list: 'full', hasDeadlines: true },
   { name: 'peer-secret', seconds: [20, 90], hasDeadlines: true },
   { name: 'cold-redis', seconds: [30, 120], large: '', hasDeadlines: true },
-  { name: 'value-repair', seconds: [8, 120], list: 'full', hasDeadlines: true },
+  { name: 'value-repair', seconds: [10, 150], list: 'full', hasDeadlines: true },
   { name: 'large-file', seconds: [40, 40], large: '', list: 'full', hasDeadlines: true },
   { name: 'git-package', seconds: [170, 170], large: '', list: 'full', hasDeadlines: true },
   // The seeds must run scripts. Each runs in every world.

@@ -28,6 +28,7 @@ const DECAY_EVENT = eventKind('decay');
 const POLL_US = 20_000;
 const POLLS_MAX = 150;
 const ARCHIVE_PERMILLE = 500;
+const MILD_PERMILLE = 700;
 const LOST_LOG_PERMILLE = 200;
 
 interface Plan {
@@ -99,7 +100,9 @@ export class DiskDamage {
 
   #damage({ node, isLog, stream, claim }: Plan): void {
     const { world } = this.#cluster;
-    if (isLog && this.#losses.permille(LOST_LOG_PERMILLE)) {
+    // Worse damage usually costs the whole store, and a dense seed has time for only a few.
+    const isMild = isLog && this.#cluster.config.dense !== null && stream.permille(MILD_PERMILLE);
+    if (isLog && !isMild && this.#losses.permille(LOST_LOG_PERMILLE)) {
       this.#loseLog(node);
       return;
     }
@@ -107,13 +110,14 @@ export class DiskDamage {
     const { state } = this.#cluster.node(node)!;
     const wal = state.wal!;
     let damaged = 0;
-    const isForeign = isLog && stream.permille(300);
-    for (let spots = stream.between(1, 3); spots > 0; spots--) {
+    const isForeign = isLog && !isMild && stream.permille(300);
+    for (let spots = isMild ? 1 : stream.between(1, 3); spots > 0; spots--) {
       const isEligible = (file: string): boolean =>
         isLog ? isSegmentOf(wal, file) : file.endsWith('.snapshot');
       const at = drawUsedSector(disk, stream, isEligible);
       if (at === null) continue;
-      damaged += isForeign ? misplaceRun(disk, at, stream) : this.#damageRun(disk, at, stream);
+      if (isMild) damaged += Number(damageSector(disk, at, 'value-rot', stream));
+      else damaged += isForeign ? misplaceRun(disk, at, stream) : this.#damageRun(disk, at, stream);
     }
     if (damaged === 0) {
       this.#atlas.release(claim);

@@ -91,7 +91,10 @@ export function drawDenseConfig(seed: string, streams: Streams, given: RunOverri
       ...wide.world,
       net: {
         ...net,
-        clients: { ...clients, windowBytes: [trouble.clients === undefined ? 65_536 : 4_096] },
+        clients: {
+          ...clients,
+          windowBytes: [trouble.clients?.dawdlePermille === undefined ? 65_536 : 4_096],
+        },
       },
       disk: { ...disk, syncLatency, ...(isTroubled ? trouble.disk : {}) },
       process: { ...process, gather, processCrashPermille: 300 },

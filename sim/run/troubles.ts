@@ -49,7 +49,14 @@ const LOG_ON_DISK = { entryMemoryBytes: 300, snapshotLogBytes: NODE_DEFAULTS.sna
 export const TROUBLES: readonly Trouble[] = [
   { nodes: ONE },
   // A running or a starting node meets damage in its log, and repairs it or gives up its store.
-  { nodes: THREE, groups: ONE, faults: { decayMs: 100 }, knobs: LOG_ON_DISK, aftermath: 14_000 },
+  {
+    nodes: THREE,
+    groups: ONE,
+    faults: { decayMs: 100 },
+    knobs: LOG_ON_DISK,
+    clients: { valueBytesMax: 6_000 },
+    aftermath: 14_000,
+  },
   // A node crashes in the middle of a turn.
   {
     nodes: ONE,
@@ -61,17 +68,18 @@ export const TROUBLES: readonly Trouble[] = [
     nodes: THREE,
     groups: ONE,
     faults: {
-      huntMs: 500,
-      partitionMs: 250,
-      crashMs: 400,
-      promisesPerCrash: 60,
+      huntMs: 1_500,
+      partitionMs: 400,
+      crashMs: 1_000,
+      promisesPerCrash: 150,
       slowDiskMs: 700,
       snapshotMs: 300,
       ...LONG_OUTAGES,
     },
     disk: { syncLatency: SLOW_SYNCS },
     knobs: SLOW_INSTALLS,
-    aftermath: 14_000,
+    clients: { sessionPermille: 1_000, patienceMs: 400 },
+    aftermath: 24_000,
   },
   { nodes: THREE },
   // Snapshots and value files are damaged, and a request or the scrub finds that.
@@ -114,14 +122,8 @@ export const TROUBLES: readonly Trouble[] = [
     aftermath: 14_000,
   },
   { nodes: ONE, groups: [2, 3] },
-  // Groups leave nodes, return to them, and are healed.
-  {
-    nodes: [4],
-    groups: [2],
-    faults: { reconfigureMs: 700, crashMs: 1_000 },
-    knobs: { healAfterMs: 1_000, probePeriodMs: 200 },
-    aftermath: 16_000,
-  },
+  // Groups leave nodes, and return to them.
+  { nodes: THREE, groups: [2], faults: { reconfigureMs: 250 }, aftermath: 10_000 },
   { nodes: THREE, isCold: true },
   // A disk is put back to an earlier copy.
   {
@@ -159,6 +161,14 @@ export const TROUBLES: readonly Trouble[] = [
   },
   { nodes: ONE, groups: [2, 3], isCold: true },
   { nodes: THREE, groups: [2, 3] },
+  // A node stays down until its groups are healed.
+  {
+    nodes: [4],
+    groups: [3],
+    faults: { crashMs: 400 },
+    knobs: { healAfterMs: 1_000, probePeriodMs: 100 },
+    aftermath: 16_000,
+  },
   // A node starts from a snapshot with stubs.
   {
     nodes: ONE,

@@ -22,12 +22,14 @@ const MEMORY_SHARE = 7 / 8;
 const QUOTA_BYTES_MIN = 16 * 1024 * 1024;
 /** Rule 3 judges the first victims that had enough rivals. Random victims would have a mean rank of 0.5. */
 const ORDER = {
-  victimsMin: 30,
   victimsMax: 200,
   rivalsMin: 6,
-  meanRankMax: 0.45,
+
   prefix: 'cache:',
 };
+
+/** The highest mean rank that is allowed after so many victims. A short run shows only a gross fault. */
+const meanRankMaxOf = (victims: number): number => (victims < 10 ? 1 : victims < 30 ? 0.8 : 0.45);
 
 /** What a leader knew when it proposed an entry of victims. */
 export interface Choice {
@@ -131,7 +133,7 @@ export class EvictionCheck {
     const ranks = this.#ranks;
     ranks.push(rivals.filter((it) => ageOf(it.stored) < ageOf(stored)).length / rivals.length);
     const meanRank = ranks.reduce((sum, rank) => sum + rank) / ranks.length;
-    if (ranks.length < ORDER.victimsMin || meanRank <= ORDER.meanRankMax) return;
+    if (meanRank <= meanRankMaxOf(ranks.length)) return;
     const better = isByDeadline ? 'would expire sooner' : 'had been written longer ago';
     violate(
       'state-machine-safety',

@@ -33,6 +33,8 @@ const OPERATOR_STEPS_MAX = 50;
 const REQUESTS_MAX = 1_000;
 const CLIENTS = 2;
 const CACHE_SIZES = [0, 0, 0, 500, 3_000, 10_000];
+/** Quick clients also fill caches with enough keys to show the order of eviction. */
+const DENSE_CACHE_SIZES = [0, 0, 3_000, 8_000, 12_000, 12_000];
 const LAST_SIZE = 1_000;
 const KEYS = 120;
 const DATABASE = 7;
@@ -147,8 +149,9 @@ export class CacheClients {
       const bytes = Math.max(...groups.map(({ store }) => logicalBytes(store)));
       const share = Math.max(1_000, bytes + stream.pick([-2_000, 3_000, 3_000, 6_000, 6_000]));
       const changes = this.#settingsFor(stream.permille(100) ? 0 : share, stream.pick(SCOPES));
+      const sizes = cluster.config.dense === null ? CACHE_SIZES : DENSE_CACHE_SIZES;
       if (settings.featureLevel >= SINCE.cacheSize)
-        changes.push({ name: 'cacheSize', value: this.#sizes.pick(CACHE_SIZES) });
+        changes.push({ name: 'cacheSize', value: this.#sizes.pick(sizes) });
       this.#change(changes);
     }
   }

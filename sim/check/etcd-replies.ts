@@ -53,7 +53,11 @@ export class EtcdReplies {
   #counted = 0;
   readonly #answered = new Set<number>();
 
-  constructor(reference: ReferenceEtcd) {
+  readonly #mayCompact: () => boolean;
+
+  /** `mayCompact` says whether a leader may have compacted by itself, as it does when its memory is small. */
+  constructor(reference: ReferenceEtcd, mayCompact = () => false) {
+    this.#mayCompact = mayCompact;
     this.#reference = reference;
   }
 
@@ -125,6 +129,7 @@ export class EtcdReplies {
     for (; this.#counted < applied.length; this.#counted++) {
       const { command } = applied[this.#counted]!;
       const left = this.#unused.get(command) ?? 0;
+      if (left === 0 && command.charCodeAt(0) === KIND.COMPACT && this.#mayCompact()) continue;
       if (left === 0) violate('linearizable', 'a write has run more often than it was sent');
       this.#unused.set(command, left - 1);
     }

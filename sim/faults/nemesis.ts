@@ -36,6 +36,8 @@ export interface NemesisOptions {
   readonly changeMembers: (stream: Stream) => void;
   /** Damages durable data, as far as the atlas allows. */
   readonly decay: (stream: Stream) => void;
+  /** Limits the memory of this node or of all. Returns the function that ends that. */
+  readonly limitMemory: (node: NodeId, stream: Stream) => () => void;
   /** Copies the node's disk, and puts it back later if that is safe. */
   readonly setBack: (node: NodeId, stream: Stream) => void;
   /** Starts a client that reads from the node for `spanMs`. */
@@ -71,6 +73,7 @@ export class Nemesis {
   readonly #options: NemesisOptions;
   readonly #ordinals = new Map<string, number>();
   readonly #promises: Stream;
+  readonly #fullDisks = new Set<NodeId>();
   #promisesLeft = 0;
   #outageEndMs = 0;
   /** The injected faults, in order. */
@@ -101,6 +104,10 @@ export class Nemesis {
     this.#every('slow-disk', config.slowDiskMs, (stream) => this.#slowDisk(stream));
     this.#every('wipe', config.wipeMs, (stream) => this.#wipe(stream));
     this.#every('full-disk', config.fullDiskMs, (stream) => this.#fillDisk(stream));
+    this.#every('small-memory', config.smallMemoryMs, (stream) => {
+      const lift = this.#options.limitMemory(this.#victim(stream), stream);
+      this.#after(stream.between(config.healMs, config.healMs * 3), lift);
+    });
     this.#every('decay', config.decayMs, (stream) => this.#options.decay(stream));
     this.#every('set-back', config.setBackMs, (stream) =>
       this.#options.setBack(this.#victim(stream), stream),
@@ -374,9 +381,14 @@ export class Nemesis {
     const { world, config } = this.#options;
     const node = this.#victim(stream);
     const disk = world.disk(node);
-    disk.occupy(Math.max(0, disk.freeBytes() - stream.pick([0, 100_000, 600_000])));
+    if (this.#fullDisks.has(node)) return;
+    this.#fullDisks.add(node);
+    disk.fillUpTo(stream.pick([0, 100_000, 600_000]));
     world.faults.count('full-disk', node);
-    this.#after(stream.between(1, config.healMs * 2), () => disk.occupy(0));
+    this.#after(stream.between(1, config.healMs * 4), () => {
+      this.#fullDisks.delete(node);
+      disk.occupy(0);
+    });
   }
 
   #wipe(stream: Stream): void {

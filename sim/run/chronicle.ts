@@ -58,6 +58,7 @@ const FAULT_WORDS: Readonly<Record<string, string>> = {
   'disk-stall': 'its disk stalls',
   'disk-full': 'its disk refuses a write: full',
   'full-disk': 'another program fills its disk',
+  'small-memory': 'gets a small limit of memory',
   'disk-misdirected-write': 'its disk writes in the wrong place',
   'slow-cpu': 'its processor gets slow',
   'clock-step': 'its clock jumps',

@@ -79,6 +79,7 @@ export interface NemesisConfig {
   readonly decayMs: number;
   readonly setBackMs: number;
   readonly fullDiskMs: number;
+  readonly smallMemoryMs: number;
   /** The chance that the nodes outside a core are lost permanently when faults end. */
   readonly abandonPermille: number;
   /** All nodes pause and resume together. */
@@ -491,6 +492,7 @@ function drawNemesis(stream: Stream): NemesisConfig {
     eclipseMs: mean(400),
     stopMs: mean(1_000),
     firewallMs: mean(700),
+    smallMemoryMs: mean(1_500),
   };
 }
 
@@ -523,6 +525,7 @@ const SPAN_OF: Readonly<Record<NemesisFaultKind, keyof NemesisConfig>> = {
   'slow-disk': 'slowDiskMs',
   wipe: 'wipeMs',
   'full-disk': 'fullDiskMs',
+  'small-memory': 'smallMemoryMs',
   decay: 'decayMs',
   'set-back': 'setBackMs',
   transfer: 'transferMs',
@@ -569,6 +572,7 @@ function restrict(config: RunConfig, faults: readonly string[]): RunConfig {
       decayMs: on('disk', nemesis.decayMs),
       setBackMs: on('disk', nemesis.setBackMs),
       fullDiskMs: on('disk', nemesis.fullDiskMs),
+      smallMemoryMs: on('process', nemesis.smallMemoryMs),
       partitionMs: on('net', nemesis.partitionMs),
       eclipseMs: on('net', nemesis.eclipseMs),
       clogMs: on('net', nemesis.clogMs),

@@ -9,6 +9,7 @@
  * 4. The cluster evicts without a scope, and may flush all keys (closing.ts).
  * 5. The history must be linearizable.
  */
+
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import type { GroupId, NodeId } from '../../src/base/units.ts';
 import { allMembers } from '../../src/core/members.ts';
@@ -23,6 +24,7 @@ import { Operator } from '../faults/operator.ts';
 import { Removals } from '../faults/removals.ts';
 import { changePolicy } from '../faults/ring.ts';
 import { SetBackFaults } from '../faults/set-back-faults.ts';
+import { SmallMemory } from '../faults/small-memory.ts';
 import { ValueDamage } from '../faults/value-damage.ts';
 import { runFinalScenarios } from '../scenarios/final/all.ts';
 import { Scenario } from '../scenarios/scenario.ts';
@@ -112,6 +114,7 @@ class Run {
   readonly #scenario: Scenario;
   readonly #valueDamage: ValueDamage;
   readonly #nemesis: Nemesis;
+  readonly #smallMemory: SmallMemory;
   readonly #removals: Removals;
   readonly #operator: Operator;
   readonly #workloads: Workloads;
@@ -144,6 +147,7 @@ class Run {
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
     this.#valueDamage = new ValueDamage(this.#cluster, () => this.#nemesis.isOver);
     const setBacks = new SetBackFaults(this.#cluster, () => this.#nemesis.isOver);
+    this.#smallMemory = new SmallMemory(this.#cluster);
     this.#nemesis = new Nemesis({
       world,
       config: config.nemesis,
@@ -153,6 +157,7 @@ class Run {
       reconfigure: (group, stream, mayOverlap) => this.#reconfigure(group, stream, mayOverlap),
       changeMembers: (stream) => this.#operator.change(stream),
       schedule: options.overrides.schedule,
+      limitMemory: (node, stream) => this.#smallMemory.inject(node, stream),
       decay: (stream) => decay.inject(stream),
       setBack: (node, stream) => setBacks.inject(node, stream),
       watch: (node, spanMs, stream) => this.#watch(node, spanMs, stream),
@@ -271,6 +276,7 @@ class Run {
     );
     this.#nemesis.isOver = true;
     this.#removals.isOver = true;
+    this.#smallMemory.lift();
     this.#operator.restore();
     this.#workloads.end();
     world.calm();

@@ -60,6 +60,7 @@ export const NEMESIS_FAULT_KINDS = [
   'slow-disk',
   'wipe',
   'full-disk',
+  'small-memory',
   'decay',
   // A disk is put back to an earlier copy.
   'set-back',

@@ -179,4 +179,13 @@ export const TROUBLES: readonly Trouble[] = [
       snapshotSizes: { ...NODE_DEFAULTS.snapshotSizes, bufferBytesMax: 1_000, readBytesMax: 1_000 },
     },
   },
+  // Writes meet the limit of the memory.
+  { nodes: [1, 1, 3], faults: { smallMemoryMs: 100 } },
+  // A node whose disk takes no more values falls behind.
+  {
+    nodes: THREE,
+    isCold: true,
+    faults: { smallMemoryMs: 150, fullDiskMs: 200 },
+    disk: { freeRefreshUs: 1_000 },
+  },
 ];

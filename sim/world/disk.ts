@@ -252,6 +252,12 @@ export class SimulatedDisk implements DiskPort, BlockingDiskPort {
     this.effects.occupy(bytes);
   }
 
+  /** Another program takes all free space but `leftBytes`. Unlike `freeBytes`, this goes by the present figure. */
+  fillUpTo(leftBytes: number): void {
+    this.effects.occupy(0);
+    this.effects.occupy(Math.max(0, this.effects.freeBytes() - leftBytes));
+  }
+
   /** Files as programs see them, sorted by name. */
   files(): DiskFile[] {
     return this.effects.files();

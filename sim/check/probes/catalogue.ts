@@ -77,6 +77,9 @@ const CLUSTER = {
   'disk-failure-stop': 'A node stopped because its disk had failed.',
   'store-set-back': 'A node learned that its disk had been put back to an earlier copy.',
   'follower-short-of-room': 'A leader learned that a follower was low on disk space.',
+  'memory-full-refused': 'A client received MEMORY_FULL.',
+  'ceiling-refused': 'Apply refused a request at the pinned ceiling of its entry.',
+  'blocked-by-disk': 'A node stopped applying, because its disk took no more values.',
   'disk-full-refused': 'A client received DISK_FULL.',
   'log-full': 'A log was so long that writers were slowed down.',
   // value files

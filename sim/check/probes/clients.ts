@@ -24,6 +24,7 @@ export interface Retry {
 
 const REFUSALS: Readonly<Record<string, ClusterProbe>> = {
   DISK_FULL: 'disk-full-refused',
+  MEMORY_FULL: 'memory-full-refused',
   SESSION_EXPIRED: 'session-lost',
   QUOTA_EXCEEDED: 'quota-refused',
 };

@@ -77,6 +77,11 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     probes.sometimes('log-full', seen.isSlowing);
   }
   probes.sometimes('follower-short-of-room', space.shortUntil.size > 0);
+  probes.sometimes('blocked-by-disk', space.memory.isBlocked);
+  probes.sometimes(
+    'ceiling-refused',
+    state.groups.some(({ store }) => store.ceilings.memoryRefusals > 0),
+  );
   probes.sometimes(
     'input-waited',
     connections.intake.budget.isSpent && connections.intake.hasQueue,

@@ -109,7 +109,8 @@ export class EtcdClients {
       );
       return { connection: null, watchers };
     });
-    const replies = new EtcdReplies(reference);
+    const { faults } = this.#scenario.world;
+    const replies = new EtcdReplies(reference, () => faults.of('small-memory') > 0);
     return { scenario: this.#scenario, stream, requests, replies, counts: this.counts };
   }
 }

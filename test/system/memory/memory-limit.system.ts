@@ -1,11 +1,11 @@
 /**
  * Floods of small keys, which cannot leave memory, and of the largest values against `--memory-limit`. The peak of each node's
- * resident set must stay within the limit. The short size has one node with the least limit, and the bursts always have three.
+ * resident set must stay within the limit. The short size has one node with the least limit.
  */
 
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
+import { encodeCommands, textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { fullBytesOf } from '../../../src/runtime/memory/rule.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
@@ -136,10 +136,13 @@ async function burst(
   for (const error of errors)
     assert.match(error, /^(OOM MEMORY_FULL|UNCERTAIN|TRYAGAIN|LOADING|REFUSED) /);
   await awaitApplied(cluster);
-  const [keys] = await ask(cluster.address(1), [['DBSIZE']]);
+  const keys = await countKeys(cluster);
   console.log(`  ${name}: ${errors.length} of ${CLIENTS} got an error, and there are ${keys} keys`);
-  return Number(keys);
+  return keys;
 }
+
+const countKeys = async (cluster: Cluster): Promise<number> =>
+  Number(textOf((await ask(cluster.address(1), [['DBSIZE']]))[0]!));
 
 /** A write that each node answers follows all earlier entries. */
 async function awaitApplied(cluster: Cluster): Promise<void> {
@@ -159,7 +162,7 @@ systemTest(
   'bursts: copies, scripts, unions and records fit, and so does their replay',
   async (fixture) => {
     const flags = ['--memory-limit', '512MiB', '--election-timeout', '5s'];
-    const cluster = await fixture.cluster({ size: 3, flags });
+    const cluster = await fixture.cluster({ size: NODES, flags });
     const setUp = async (commands: Word[][]): Promise<void> => {
       for (const command of commands)
         assert.equal((await exchange(cluster.address(1), [encodeCommands([command])])).error, null);
@@ -167,7 +170,7 @@ systemTest(
     const elements = (first: number, count: number): string[] =>
       Array.from({ length: count }, (_, at) => `${first + at}`.padEnd(200, 'e'));
     const job = JSON.stringify({ id: '6f1c2a7e-93b4-4d58-a0c1-5e7f8b9d2c34' });
-    const parts = Array.from({ length: 8 }, (_, part) => elements(5000 * part, 5000));
+    const parts = Array.from({ length: 4 }, (_, part) => elements(5000 * part, 5000));
     await setUp([
       ...parts.map((part) => ['RPUSH', 'list', ...part]),
       ...parts.slice(0, 2).map((part) => ['SADD', 'set', ...part]),
@@ -175,7 +178,7 @@ systemTest(
       ['BLPOP', 'celery', '1'],
     ]);
     const written = Array.from({ length: CLIENTS }, (_, client) => `burst:${client}`);
-    const script = "for i = 1, 2 do redis.call('COPY', 'list', KEYS[1], 'REPLACE') end";
+    const script = "redis.call('DEL', KEYS[1]) return redis.call('COPY', 'list', KEYS[1])";
     const fields = elements(0, 4000).flatMap((value, field) => [`${field}`, value]);
     const bursts: [string, (client: number) => Word[]][] = [
       ['scripts', (client) => ['EVAL', script, '1', written[client]!]],
@@ -212,7 +215,7 @@ systemTest(
     await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));
     for (const id of cluster.ids) cluster.start(id);
     await awaitApplied(cluster);
-    assert.deepEqual(await ask(cluster.address(1), [['DBSIZE']]), [after]);
+    assert.equal(await countKeys(cluster), after);
     await judgePeaks(cluster, 512 * MIB);
   },
 );

@@ -26,8 +26,8 @@ import { type Hooks, joinHooks, type Operation, renewHooks, type StoreFeature } 
 import { LeaseClock } from './lease-clock.ts';
 import type { MessageTarget } from './messages.ts';
 import type { Notifier } from './notifier.ts';
-import { StoreCeilings } from './quota/ceilings.ts';
 import type { QuotaRefusal } from './quota/refusals.ts';
+import { StoreCeilings } from './quota/store-ceilings.ts';
 import { Removals } from './removals.ts';
 import { Sessions } from './sessions/sessions.ts';
 import type { SnapshotFault } from './snapshot/format.ts';

@@ -8,13 +8,7 @@
  * 3. The pinned bytes are reckoned from the sizes of the records, so all replicas agree on them, wherever
  *    their values lie.
  */
-import {
-  CEILINGS_BYTES,
-  type Ceiling,
-  type Ceilings,
-  decodeCeilings,
-  RESERVE_MARGINS,
-} from '../../ceilings.ts';
+import { CEILINGS_BYTES, type Ceiling, decodeCeilings, RESERVE_MARGINS } from '../../ceilings.ts';
 import { STATUS } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import { MOVABLE_BYTES_MIN, PINNED_OVERHEAD_BYTES, UNPINNED_BYTES } from '../table/pinned.ts';
@@ -23,24 +17,6 @@ import type { Draft } from '../transactions/draft.ts';
 
 /** A request that has created this many more pages than it has freed has written a collection (rule 1). */
 export const WRITTEN_PAGES_MIN = 16;
-
-/** What a store knows of ceilings. Only `current` affects results. */
-export class StoreCeilings {
-  /** Those of the entry that is being applied. It is null if that entry has none. */
-  current: Ceilings | null = null;
-  /** The latest ceilings and their encoding. Most entries repeat them. */
-  latest: Ceilings | null = null;
-  readonly encoded = new Uint8Array(CEILINGS_BYTES);
-  /**
-   * The sizes above which the store's data counts as a use of the reserve. Each is the latest ceiling, or what
-   * the store held when that ceiling was lowered. Only a leader reads them (node/storage/room.ts).
-   */
-  bases: { readonly pinnedBytes: number; readonly logicalBytes: number } | null = null;
-  /** The number of requests that the pinned ceiling has refused in this process. */
-  memoryRefusals = 0;
-  /** A tool sets it once its replay has left out a request. The later ceilings then fit another state. */
-  areIgnored = false;
-}
 
 /** Puts the ceilings at this offset of the entry into force. */
 export function enterCeilings(state: StoreState, entry: Uint8Array, at: number): void {

@@ -100,6 +100,7 @@ export function limitTests(site: Site): void {
       /OF MEMORY.*\n.*\n +0 +small:\* +[\d.]+ MiB +4\d % +[\d.]+ MiB +(> )?9\d %/,
     );
     assert.match(table, /ranked by memory/);
+    assert.match(await run('src/main.ts', 'status', cluster.nodes()), /MEMORY_NEARLY_FULL/);
   });
 }
 

@@ -11,6 +11,7 @@ import { type Access, asFailure } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
+import { shortagesOf } from '../../operator/status/capacity-texts.ts';
 import type { ClusterView, NodeView } from '../../operator/status/types.ts';
 import type { NodeStatus } from '../status.ts';
 
@@ -27,7 +28,7 @@ export async function otherMembers(
   given: readonly GivenNode[],
   timeoutMs: number,
   access: Access,
-): Promise<{ rows: NodeStatus[]; areAllGiven: boolean } | null> {
+): Promise<{ view: ClusterView; rows: NodeStatus[]; areAllGiven: boolean } | null> {
   const view = await firstView(given, timeoutMs + GATHER_MS, access);
   if (view === null) return null;
   // A node that has not told its id is known only by its address.
@@ -40,7 +41,13 @@ export async function otherMembers(
     if (spellings.some((it) => taken.has(it))) return [];
     return [rowOf(member, http === undefined ? member.address : addressText(http), view)];
   });
-  return { rows: (await Promise.all(rows)).flat(), areAllGiven: rest.length === 0 };
+  return { view, rows: (await Promise.all(rows)).flat(), areAllGiven: rest.length === 0 };
+}
+
+/** Adds the warnings about memory and disk, which a node's own health checks lack. */
+export function withShortages(status: NodeStatus, view: ClusterView | undefined): NodeStatus {
+  const figures = view?.nodes.find(({ node }) => node === status.node)?.figures;
+  return figures ? { ...status, notes: [...status.notes, ...shortagesOf(figures)] } : status;
 }
 
 /** A ready node is asked first: a removed or new one may not know the members. */

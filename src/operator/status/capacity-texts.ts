@@ -1,7 +1,7 @@
-/** The words in which `kv memory`, `kv doctor` and the dashboard show a node's capacity. */
+/** The words in which `kv memory`, `kv status`, `kv doctor` and the dashboard show a node's capacity. */
 import { byShare, type Capacity, type Limit, shareOf } from '../../core/capacity.ts';
-import { fillText } from '../health/fill-texts.ts';
-import type { ClusterView } from './types.ts';
+import { FILL_WARNING, fillText, RESIDENT_WARNING } from '../health/fill-texts.ts';
+import type { ClusterView, NodeFigures } from './types.ts';
 
 type SizeText = (bytes: number) => string;
 
@@ -12,6 +12,20 @@ export const limitText = (limit: Limit, size: SizeText): string =>
 export function firstLimitOf({ nodes }: Pick<ClusterView, 'nodes'>): Limit | null {
   const limits = nodes.flatMap(({ figures }) => figures?.capacity?.limits[0] ?? []);
   return limits.sort(byShare)[0] ?? null;
+}
+
+/** A node warns of its quota by itself. The texts have no exact figures, so that those of several nodes merge. */
+export function shortagesOf({ capacity, memoryBytes }: NodeFigures): string[] {
+  const isHigh = (name: string): boolean =>
+    capacity?.limits.some((it) => it.name === name && shareOf(it) > FILL_WARNING) ?? false;
+  const share = `more than ${fillText(FILL_WARNING)} of its room`;
+  return [
+    isHigh('memory') &&
+      `MEMORY_NEARLY_FULL: data that must stay in memory takes ${share}, and writes fail at 100 %`,
+    isHigh('disk') && `DISK_NEARLY_FULL: the data takes ${share} on the disk`,
+    memoryBytes > RESIDENT_WARNING * (capacity?.memoryLimitBytes || Number.POSITIVE_INFINITY) &&
+      `MEMORY_NEARLY_FULL: the process takes more than ${fillText(RESIDENT_WARNING)} of its memory limit`,
+  ].filter((text) => text !== false);
 }
 
 const ofMemory = (figure: 'usedBytes' | 'limitBytes') => (it: Capacity, size: SizeText) => {

@@ -1,12 +1,12 @@
 /** Turns health checks and warnings into problems: what is wrong, and what to do about it. */
 import { errorRow, isErrorCode } from '../../base/errors.ts';
-import { shareOf } from '../../core/capacity.ts';
 import { ADDRESS_REMEDY } from '../../runtime/members/standing.ts';
 import { isTroubleCode, troublesOf } from '../groups/troubles.ts';
 import type { GroupsView } from '../groups/types.ts';
-import { FILL_REMEDIES, FILL_WARNING, fillText, RESIDENT_WARNING } from '../health/fill-texts.ts';
+import { FILL_REMEDIES } from '../health/fill-texts.ts';
 import type { Check } from '../health/health.ts';
-import type { ClusterView, NodeFigures, NodeView, Problem } from './types.ts';
+import { shortagesOf } from './capacity-texts.ts';
+import type { ClusterView, NodeView, Problem } from './types.ts';
 
 const PROBLEMS_MAX = 12;
 const DETAIL_LENGTH_MAX = 600;
@@ -129,22 +129,8 @@ function hasReadyQuorum({ nodes, groups }: Pick<ClusterView, 'nodes' | 'groups'>
 
 function findings({ lag, figures }: NodeView): Words[] {
   if (figures === null) return [SILENT];
-  return [...((lag ?? 0) > LAG_WARNING_ENTRIES ? [LAGGING] : []), ...shortages(figures)];
-}
-
-/** A node warns of its quota by itself. The texts have no exact figures, so that those of several nodes merge. */
-function shortages({ capacity, memoryBytes }: NodeFigures): Words[] {
-  const isHigh = (name: string): boolean =>
-    capacity?.limits.some((it) => it.name === name && shareOf(it) > FILL_WARNING) ?? false;
-  const share = `more than ${fillText(FILL_WARNING)} of its room`;
-  const texts = [
-    isHigh('memory') &&
-      `MEMORY_NEARLY_FULL: data that must stay in memory takes ${share}, and writes fail at 100 %`,
-    isHigh('disk') && `DISK_NEARLY_FULL: the data takes ${share} on the disk`,
-    memoryBytes > RESIDENT_WARNING * (capacity?.memoryLimitBytes || Number.POSITIVE_INFINITY) &&
-      `MEMORY_NEARLY_FULL: the process takes more than ${fillText(RESIDENT_WARNING)} of its memory limit`,
-  ];
-  return texts.flatMap((text) => (text ? coded(text)! : []));
+  const shortages = shortagesOf(figures).map((text) => coded(text)!);
+  return (lag ?? 0) > LAG_WARNING_ENTRIES ? [LAGGING, ...shortages] : shortages;
 }
 
 const DOWN: Words = {

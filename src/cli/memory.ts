@@ -134,10 +134,8 @@ function prefixesOf(survey: Survey, form: OutputForm): Listing {
       .map(([type, bytes]) => `${typeName(type)} ${percentText(bytes, branch.bytes)}`)
       .join(', '),
   ];
-  const raw = ([{ db, prefix, bytes, keys, lastingBytes, memoryBytes }]: [
-    Branch,
-    number,
-  ]): string[] => [db, shown(prefix), bytes, keys, lastingBytes, memoryBytes].map(String);
+  const raw = ([it]: [Branch, number]): string[] =>
+    [it.db, shown(it.prefix), it.bytes, it.keys, it.lastingBytes, it.memoryBytes].map(String);
   const figures = ['SIZE', 'SHARE', 'IN MEMORY', 'OF MEMORY', 'KEYS', 'NO EXPIRY'].map((title) =>
     column(title, true),
   );

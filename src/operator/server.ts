@@ -61,7 +61,7 @@ export function serveHttp(server: Server, sources: Host, options: ApiOptions): O
     }
     const route = api.find(path, request.method ?? '');
     const query = new URLSearchParams(search);
-    const rest = route === null ? '' : path.slice(route.path.length - 1);
+    const rest = route?.path.endsWith('*') ? path.slice(route.path.length - 1) : '';
     const answering =
       route === null
         ? respond({ ...sources, metrics }, api, request, transfer)

@@ -88,6 +88,18 @@ export function busyKeyTests(site: Site): void {
       assert.equal(await call('GET', 'line'), `${start}mine`);
     }));
 
+  test('a member of an array element that has changed is written only after the user has seen that', () =>
+    site.visit(async (page) => {
+      await call('JSON.SET', 'cart', '$', '[{"id":1,"count":1}]');
+      await open(page, 'cart');
+      await editMember(page, 'count', '5');
+      await call('JSON.SET', 'cart', '$[0].id', 2);
+      await button(page, 'Save').click();
+      assert.deepEqual(await panes(page), ['$[0]{"id":1,"count":5}', '$[0]{"id":2,"count":1}']);
+      await save(page, 'Save mine');
+      assert.equal(await call('JSON.GET', 'cart'), '[{"id":2,"count":5}]');
+    }));
+
   test('a new expiry keeps the newer value, a new value the newer expiry, and a huge one is explained', () =>
     site.visit(async (page) => {
       await call('SET', 'count', 1);

@@ -140,7 +140,7 @@ async function replacing(
   if (type === 'zset') checks.push(['ZSCORE', key.name, name, NIL]);
   else checks.push([type === 'hash' ? 'HEXISTS' : 'SISMEMBER', key.name, name, 0]);
   // In this order the key never becomes empty, so it keeps its expiry.
-  return { checks, commands: [setting, ...removing(key, type, old, 0)] };
+  return { checks, commands: [setting], afterwards: removing(key, type, old, 0) };
 }
 
 /** The element's words in a command, or what is wrong. */

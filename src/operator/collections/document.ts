@@ -94,20 +94,20 @@ async function changeMembers(key: StoredKey, exchange: KeyExchange): Promise<Ans
     return malformed(`expected and changes each list up to ${MEMBERS_MAX} paths with their texts`);
   const expiry = expiryOf(exchange.query.get('ttlMs'));
   if (expiry === null) return BAD_TTL;
-  for (const { path, text } of changes) {
-    const fault = text === null ? null : await faultIn(Buffer.from(text));
-    if (fault !== null) return malformed(`${path}: ${fault}`);
-  }
   const { name } = key;
   const checks = expected.map(({ path, text }) => ['JSON.GET', name, path, `[${text ?? ''}]`]);
-  const commands = changes.map(({ path, text }) =>
-    text === null ? ['JSON.DEL', name, path] : ['JSON.SET', name, path, text],
-  );
+  const words = changes.flatMap(({ path, text }) => (text === null ? [] : [name, path, text]));
+  const setting = [words.length > 3 ? 'JSON.MSET' : 'JSON.SET', ...words];
+  const removals = changes
+    .filter(({ text }) => text === null)
+    .map(({ path }) => ['JSON.DEL', name, path]);
   return await changePart(key, exchange.caller, async (facts) => {
     if (facts.type !== JSON_TYPE) return wrongType(facts.type);
     const replies = await Promise.all(checks.map((check) => key.call(check.slice(0, -1))));
     if (replies.some((reply, at) => `${reply}` !== checks[at]!.at(-1))) return PART_CHANGED;
-    return { checks, commands: [...commands, ...expiring(key, expiry, facts)] };
+    const others = [...removals, ...expiring(key, expiry, facts)];
+    if (words.length === 0) return { checks, commands: others };
+    return { checks, commands: [setting], afterwards: others };
   });
 }
 

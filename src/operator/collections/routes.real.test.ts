@@ -164,6 +164,60 @@ test('members of a document change only if all that is expected is there', async
   expect(await client.call(['JSON.GET', 'j'])).toBe('{"b":[1],"c":{}}');
 });
 
+test.each(['+eval', '-eval'])(
+  'a refused change removes nothing, for a user with %s',
+  async (right) => {
+    await client.call([
+      'ACL',
+      'SETUSER',
+      'editor',
+      'reset',
+      'on',
+      'nopass',
+      '~j',
+      '~h',
+      '+@all',
+      right,
+    ]);
+    onTestFinished(async () => void (await client.call(['ACL', 'DELUSER', 'editor'])));
+    const post = (path: string, change: unknown) => ask(path, change, 'editor:x');
+    await client.call(['JSON.SET', 'j', '$', '{"old":1,"n":0}']);
+    const expected = [{ path: '$.old', text: '1' }];
+    const renaming = (text: string) => ({
+      expected,
+      changes: [
+        { path: '$.old', text: null },
+        { path: '$.n', text: '7' },
+        { path: '$.new', text },
+      ],
+    });
+    const tooDeep = renaming('['.repeat(128) + ']'.repeat(128));
+    expect((await post('document?key=j&ttlMs=90000', tooDeep)).status).toBe(400);
+    expect(
+      await client.callAll([
+        ['JSON.GET', 'j'],
+        ['TTL', 'j'],
+      ]),
+    ).toEqual(['{"old":1,"n":0}', -1]);
+    expect((await post('document?key=j', renaming('1'))).status).toBe(200);
+    expect(await client.call(['JSON.GET', 'j'])).toBe('{"n":7,"new":1}');
+    expect((await post('document?key=other', renaming('1'))).body).toMatchObject({
+      detail: 'the user editor may not write the key other in database 0',
+    });
+
+    await client.call('FT.CREATE texts PREFIX 1 h SCHEMA new TEXT'.split(' '));
+    await client.call(['HSET', 'h', 'old', 'x']);
+    const [element] = await walk('key=h');
+    const rename = (value: string) =>
+      post('elements?key=h', { ...element, op: 'replace', words: [btoa('new'), btoa(value)] });
+    const tooLong = Array.from({ length: 200_000 }, (_, at) => `w${at}`).join(' ');
+    expect(JSON.stringify((await rename(tooLong)).body)).toContain('DOCUMENT_TOO_LARGE');
+    expect(await client.call(['HKEYS', 'h'])).toEqual(['old']);
+    expect((await rename('y')).status).toBe(200);
+    expect(await client.call(['HKEYS', 'h'])).toEqual(['new']);
+  },
+);
+
 test.each([
   [
     ['HSET', 'k', 'a', 'x'],

@@ -26,3 +26,7 @@ export function decodeKey(text: string): Uint8Array {
     .flatMap((part, at) => (at % 2 === 0 ? [...encodeUtf8(part)] : Number.parseInt(part, 16)));
   return Uint8Array.from(bytes);
 }
+
+/** Returns the key that a request names in its path, or else with `?key=`. */
+export const keyIn = ({ rest, search }: { rest: string; search: string }) =>
+  rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);

@@ -5,7 +5,7 @@ import { ACCESS } from '../../core/access/rights.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { type Answer, refusal } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
-import { bytesParameter, decodeKey } from '../http/key-text.ts';
+import { bytesParameter, keyIn } from '../http/key-text.ts';
 import { type Exchange, READING } from '../http/route.ts';
 
 const NAME_BYTES_SHOWN = 200;
@@ -16,8 +16,8 @@ export function explainDenial(
   exchange: Exchange & { caller: Caller },
   db: number,
 ): Answer {
-  const { request, rest, search, caller } = exchange;
-  const source = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
+  const { request, search, caller } = exchange;
+  const source = keyIn(exchange);
   if (!(error instanceof ApexError && error.code === 'FORBIDDEN') || source === null) throw error;
   const { name, rights } = caller.user;
   const lacks = (access: number, key: Uint8Array) =>

@@ -34,7 +34,7 @@ import {
 } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
-import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
+import { bytesParameter, encodeKey, keyIn } from '../http/key-text.ts';
 import { type Exchange, READING, type Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import { explainDenial } from './denials.ts';
@@ -122,9 +122,9 @@ export async function countKeys({ client }: Connector): Promise<Answer> {
 }
 
 export async function oneKey(exchange: KeyExchange, db: number): Promise<Answer> {
-  const { request, rest, search } = exchange;
+  const { request } = exchange;
   // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
-  const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
+  const key = keyIn(exchange);
   if (key === null) return malformed('name a key, or list keys at /api/v1/keys');
   const isRead = READING.includes(request.method!);
   return await (isRead ? read(db, key, exchange) : change(db, key, exchange));

@@ -79,12 +79,8 @@ export function estimate(usage: Usage, covered: number, by: Measure): Branch[] {
     const own = outliers.filter(({ db, key }) => db === row.db && key.startsWith(row.prefix));
     const usual = own.reduce((sum, key) => plus(sum, figuresOf(key), -1), row);
     // A prefix may have got its counter only after such a key.
-    const all = plus(
-      row,
-      Math.min(usual.bytes, usual.memoryBytes) < 0 ? row : usual,
-      1 / covered - 1,
-    );
-    return { ...rounded(all), children: [] };
+    const sample = Math.min(usual.bytes, usual.memoryBytes) < 0 ? row : usual;
+    return { ...rounded(plus(row, sample, 1 / covered - 1)), children: [] };
   };
   return roots.map((rows) => treeOf(rows.map(scaled), by)).sort(largestFirst(by));
 }

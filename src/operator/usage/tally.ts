@@ -110,15 +110,8 @@ export class Tally {
     const { keyAt, keyBytes } = record;
     const key = encodeKey(record.bytes.subarray(keyAt, keyAt + Math.min(keyBytes, NAME_BYTES_MAX)));
     const isCut = keyBytes > NAME_BYTES_MAX;
-    largest.push({
-      db: this.#db,
-      key,
-      isCut,
-      type: TYPE_NAMES[type]!,
-      bytes,
-      memoryBytes,
-      isLasting,
-    });
+    const figures = { type: TYPE_NAMES[type]!, bytes, memoryBytes, isLasting };
+    largest.push({ db: this.#db, key, isCut, ...figures });
     largest.sort(largestFirst(this.#by)).splice(LARGEST_MAX);
   }
 

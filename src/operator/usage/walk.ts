@@ -23,6 +23,8 @@ const SHARD_HASHES = 2 ** 26;
 const SLICE_KEYS = { MIN: 64, MAX: 2048, PER_BUSY_MS: 400 } as const;
 const SLICES_BEFORE_SLEEP = 16;
 
+type Slice = Readonly<Record<'from' | 'to' | 'keys', number>>;
+
 export interface Scope {
   /** Null: all. */
   readonly db: number | null;
@@ -47,7 +49,7 @@ export async function walk(
         if (store === null) return null;
         const table = store.tables.find(({ database }) => database === db);
         if (table === undefined || table.keys === 0) break;
-        next = visit(table, new Resident(store.pages), tally, { from: next, to, keys });
+        next = visit(table, store, tally, { from: next, to, keys });
         keys = await pause(++slices);
       }
     }
@@ -66,12 +68,8 @@ async function pause(slices: number): Promise<number> {
 }
 
 /** Returns the hash to go on from. A shard's slots are in the order of their hashes (shard.ts). */
-function visit(
-  table: Table,
-  resident: Resident,
-  tally: Tally,
-  slice: { from: number; to: number; keys: number },
-) {
+function visit(table: Table, { pages }: StoreState, tally: Tally, slice: Slice) {
+  const resident = new Resident(pages);
   const { slab, shards } = table;
   const record = newRecordView();
   let { from } = slice;

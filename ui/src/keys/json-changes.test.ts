@@ -4,8 +4,8 @@ import { changesOf } from './json-changes.ts';
 /** Each change as `path=text`, with `!` before a contested one. The texts have single quotes. */
 function summary(...texts: [base: string, mine: string, theirs: string]): string[] | null {
   const [base, mine, theirs] = texts.map((text) => text.replaceAll("'", '"')) as typeof texts;
-  const lines = changesOf(base, mine, theirs)?.map(({ path, text, isContested }) =>
-    `${isContested ? '!' : ''}${path}=${text}`.replaceAll('"', "'"),
+  const lines = changesOf(base, mine, theirs)?.map(({ path, text, contested }) =>
+    `${contested ? '!' : ''}${path}=${text}`.replaceAll('"', "'"),
   );
   return lines ?? null;
 }
@@ -20,10 +20,12 @@ test.each<[string, string, string, string, string[] | null]>([
   ['the parent, if that is gone', "{'o':{'a':1}}", "{'o':{'a':2}}", '{}', ["!$.o={'a':2}"]],
   ['a reordered object as a whole', "{'o':{'a':1,'b':2}}", "{'o':{'b':2,'a':1}}", "{'o':{'a':1,'b':2}}", ["$.o={'b':2,'a':1}"]],
   ['a longer array as a whole', "{'l':[1]}", "{'l':[1,2]}", "{'l':[1,3]}", ['!$.l=[1,2]']],
-  ['a member beside a counter in an element', "[{'n':0,'t':1}]", "[{'n':0,'t':2}]", "[{'n':7,'t':1}]", ['$[0].t=2']],
+  ['a member of an element that may be another one only after asking', "[{'id':1,'q':1}]", "[{'id':1,'q':2}]", "[{'id':7,'q':1}]", ['!$[0].q=2']],
+  ['an element beside a counter', "[{'n':0},{'t':1}]", "[{'n':0},{'t':2}]", "[{'n':7},{'t':1}]", ['$[1].t=2']],
+  ['no other place of a tuple', '[1,2]', '[9,2]', '[3,1]', ['!$[0]=9']],
   ['an element before appended ones', '[1,1]', '[1,2]', '[1,1,1]', ['$[1]=2']],
   ['an element at its new index', "[{'id':1,'q':1}]", "[{'id':1,'q':5}]", "[{'id':2,'q':1},{'id':1,'q':1}]", ['$[1].q=5']],
-  ['no other element without asking', "[{'id':1,'q':1},{'id':2,'q':1}]", "[{'id':1,'q':5},{'id':2,'q':1}]", "[{'id':2,'q':1},{'id':3,'q':1}]", ["!$[0]={'id':1,'q':5}"]],
+  ['no other element without asking', "[{'id':1,'q':1},{'id':2,'q':1}]", "[{'id':1,'q':5},{'id':2,'q':1}]", "[{'id':2,'q':1},{'id':3,'q':1}]", ['!$[0].q=5']],
   ['the document for another kind of root', '[1]', '{}', '[1]', null],
   ['the document for a text that is not JSON', "{'a':1}", "{'a':2,}", "{'a':1}", null],
 ])('a save writes %s', (_, base, mine, theirs, changes) => {

@@ -6,8 +6,9 @@
  *
  * 1. Objects are compared by name. If the user has reordered one, it changes as a whole.
  * 2. Arrays are compared by index. If the user has changed the length of one, it changes as a whole.
- * 3. An index may name another element by now. An element that has only moved is followed. One that has
- *    changed is taken for the same only if its array shows no sign of a move.
+ * 3. An index may name another element by now. An element that has only moved is followed, unless the
+ *    array may be a tuple, such as a pair of coordinates. One that has changed cannot be told from another
+ *    one, so all edits within it are contested.
  */
 import { MEMBERS_MAX, type Member } from '../../../src/operator/collections/types.ts';
 import {
@@ -26,10 +27,14 @@ const PATH_LENGTH_MAX = 5000;
 /** A longer element is not sent along to show that it is still at its index. */
 const ELEMENT_LENGTH_MAX = 16_000;
 
-export interface Change extends Member {
-  /** What the store has at the path. Null: nothing. */
+/** A value as the user has left it, and as the store has it. Null: it is absent. */
+export interface Comparison extends Member {
   readonly stored: string | null;
-  readonly isContested: boolean;
+}
+
+export interface Change extends Comparison {
+  /** What the user must see before the change is applied: the member, or an element around it. Null: nothing. */
+  readonly contested: Comparison | null;
   /** What must still be stored when the change is applied: the member, or the element that contains it. */
   readonly expected: Member;
 }
@@ -40,14 +45,23 @@ interface Versions {
   readonly base: string | null;
   readonly mine: string | null;
   readonly theirs: string | null;
-  /** The outermost element around it that nobody else has changed. */
+  /** The outermost element around it that is short enough to be sent along, as it is stored. */
   readonly element: Member | null;
+  /** The outermost element around it that may be another one by now. */
+  readonly doubted: Comparison | null;
 }
 
 /** `mine` may be any text. Null: only the whole document can be replaced. */
 export function changesOf(base: string, mine: string, theirs: string): Change[] | null {
   if (!isJson(mine)) return null;
-  const root = { path: '$', base, mine: jsonWords(mine).join(''), theirs, element: null };
+  const root = {
+    path: '$',
+    base,
+    mine: jsonWords(mine).join(''),
+    theirs,
+    element: null,
+    doubted: null,
+  };
   const changes: Change[] = [];
   let length = 0;
   for (const change of changesIn(root)) {
@@ -60,14 +74,20 @@ export function changesOf(base: string, mine: string, theirs: string): Change[] 
 }
 
 function* changesIn(versions: Versions): Generator<Change> {
-  const { path, base, mine, theirs, element } = versions;
+  const { path, base, mine, theirs, element, doubted } = versions;
   if (mine === base || mine === theirs) return;
   const areAll = (mark: string): boolean => [base, mine, theirs].every((it) => it?.[0] === mark);
   const parts = areAll('{') ? membersOf(versions) : areAll('[') ? elementsOf(versions) : null;
   for (const part of parts ?? []) yield* changesIn(part);
   if (parts !== null) return;
-  const expected = element ?? { path, text: theirs };
-  yield { path, text: mine, stored: theirs, isContested: theirs !== base, expected };
+  const contested = doubted ?? (theirs === base ? null : { path, text: mine, stored: theirs });
+  yield {
+    path,
+    text: mine,
+    stored: theirs,
+    contested,
+    expected: element ?? { path, text: theirs },
+  };
 }
 
 function childrenOf(json: string) {
@@ -84,7 +104,7 @@ const textsByName = (json: string): Map<string, string> =>
 const textsByIndex = (json: string): string[] => childrenOf(json).map((it) => textOfNode(json, it));
 
 /** Rule 1. */
-function membersOf({ path, element, ...texts }: Versions): Versions[] | null {
+function membersOf({ path, element, doubted, ...texts }: Versions): Versions[] | null {
   const [base, mine] = [textsByName(texts.base!), textsByName(texts.mine!)];
   const theirs = texts.theirs === texts.base ? base : textsByName(texts.theirs!);
   const order = (own: typeof base, other: typeof base) =>
@@ -96,11 +116,12 @@ function membersOf({ path, element, ...texts }: Versions): Versions[] | null {
     mine: mine.get(name) ?? null,
     theirs: theirs.get(name) ?? null,
     element,
+    doubted,
   }));
 }
 
 /** Rules 2 and 3. */
-function elementsOf({ path, element, ...texts }: Versions): Versions[] | null {
+function elementsOf({ path, element, doubted, ...texts }: Versions): Versions[] | null {
   const [base, mine] = [textsByIndex(texts.base!), textsByIndex(texts.mine!)];
   const theirs = texts.theirs === texts.base ? base : textsByIndex(texts.theirs!);
   const edited = [...base.keys()].filter((at) => base[at] !== mine[at]);
@@ -109,19 +130,20 @@ function elementsOf({ path, element, ...texts }: Versions): Versions[] | null {
   const parts: Versions[] = [];
   for (const from of edited) {
     const text = base[from]!;
-    const isUnique = onlyIndexOf(base, text) !== null;
-    const found = isInPlace ? from : isUnique ? onlyIndexOf(theirs, text) : null;
+    const mayMove = text[0] === '{' || base.length !== theirs.length;
+    const isFollowed = mayMove && onlyIndexOf(base, text) !== null;
+    const found = isInPlace ? from : isFollowed ? onlyIndexOf(theirs, text) : null;
     const at = found ?? from;
     if (at >= theirs.length) return null;
-    const own = { path: `${path}[${at}]`, text };
-    const isKept = theirs[at] === text && text.length <= ELEMENT_LENGTH_MAX;
+    const own = { path: `${path}[${at}]`, text: mine[from]!, stored: theirs[at]! };
+    const isShort = own.stored.length <= ELEMENT_LENGTH_MAX;
     parts.push({
       path: own.path,
-      // An element that was not found is contested as a whole.
-      base: found === null ? null : text,
-      mine: mine[from]!,
-      theirs: theirs[at]!,
-      element: element ?? (isKept ? own : null),
+      base: text,
+      mine: own.text,
+      theirs: own.stored,
+      element: element ?? (isShort ? { path: own.path, text: own.stored } : null),
+      doubted: doubted ?? (found !== null && own.stored === text ? null : own),
     });
   }
   return parts;

@@ -6,7 +6,7 @@
  * 3. A value that keeps changing can never be seen in time. So after a second conflict, the user may
  *    overwrite it anyway.
  */
-import { type Change, changesOf } from './json-changes.ts';
+import { type Change, type Comparison, changesOf } from './json-changes.ts';
 import {
   type Bytes,
   type Entry,
@@ -31,7 +31,7 @@ export interface Draft {
 export interface Conflict {
   readonly theirs: Entry;
   /** The members of a document that both have changed. Null: it is about the whole value. */
-  readonly members: readonly Change[] | null;
+  readonly members: readonly Comparison[] | null;
   readonly isRepeated: boolean;
 }
 
@@ -65,11 +65,12 @@ export async function save(
   let theirs = place.isDocument && exists(seen) ? await read(place) : seen;
   for (let attempt = 1; ; attempt++, theirs = await read(place)) {
     const changes = place.isDocument ? changesIn(draft, theirs) : null;
-    const members = changes?.filter(({ isContested }) => isContested) ?? null;
+    const members = changes && contestedIn(changes);
     const isAllowed =
       members?.every((it) => isDecided(it, answered)) ?? mayReplace(theirs, seen, answered);
     if (!isAllowed) return { theirs, members, isRepeated: answered !== null };
-    if (attempt > ATTEMPTS_MAX) return { theirs, members: changes, isRepeated: true };
+    if (attempt > ATTEMPTS_MAX)
+      return { theirs, members: changes?.map(comparisonOf) ?? null, isRepeated: true };
     const isForced = answered?.isRepeated === true;
     const revision = isForced && exists(theirs) && !place.isDocument ? '*' : theirs.revision;
     const saved = await (changes === null
@@ -86,7 +87,15 @@ function changesIn({ base, value }: Draft, theirs: Entry): Change[] | null {
   return mine === null ? null : changesOf(stored(base), mine, stored(theirs));
 }
 
-const isDecided = ({ path, stored }: Change, answered: Conflict | null): boolean =>
+const comparisonOf = ({ path, text, stored, contested }: Change): Comparison =>
+  contested ?? { path, text, stored };
+
+/** The changes within one element share their comparison. */
+const contestedIn = (changes: readonly Change[]): Comparison[] => [
+  ...new Set(changes.flatMap(({ contested }) => contested ?? [])),
+];
+
+const isDecided = ({ path, stored }: Comparison, answered: Conflict | null): boolean =>
   answered?.members?.some(
     (it) => it.path === path && (answered.isRepeated || it.stored === stored),
   ) ?? false;
@@ -100,7 +109,9 @@ function mayReplace(theirs: Entry, seen: Entry, answered: Conflict | null): bool
 /** The members of `forced` are written whatever they hold. */
 function writeChanges(place: Place, all: readonly Change[], ttl: Ttl, forced: Conflict | null) {
   if (all.length === 0) return expire(place, ttl);
-  const expected = all.filter((it) => !isDecided(it, forced)).map((it) => it.expected);
+  const expected = all
+    .filter((it) => !isDecided(comparisonOf(it), forced))
+    .map((it) => it.expected);
   const changes = all.map(({ path, text }) => ({ path, text }));
   return writeMembers(place, { expected, changes }, ttl);
 }

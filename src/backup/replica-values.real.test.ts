@@ -204,6 +204,28 @@ test('`kv recover` names each value without a good copy as a gap, and leaves out
   expect(await restored(planLatest(await archiveIn(place)))).toEqual(expected);
 });
 
+test('a node that waits for a value stops when it is asked to, and `kv recover` skips that entry', async () => {
+  const node = await coldNode();
+  await until(() => storeOf(node).slab.cold.stubs === ALL_COLD);
+  await node.compact();
+  // No scrub may find the damage before the script does.
+  const { values, groups } = node.members[0]!.daemon.node.state;
+  const replica = values.replicas.get(groups[0]!.store)!;
+  await until(() => !replica.isSweeping);
+  replica.scrubAt = Number.POSITIVE_INFINITY;
+  damageSevenths(node);
+  const script = ['EVAL', "return redis.call('APPEND', 'string7', 'x')", 0];
+  node.client.callAll([script]).catch(() => {});
+  await until(() => storeOf(node).slab.cold.awaited?.isOverdue === true);
+  const entry = `0:${storeOf(node).appliedIndex + 1}`;
+  const health = await (await fetch(`http://${node.httpHostPort}/readyz`)).text();
+  expect(health).toContain(`VALUE_DAMAGED: entry ${entry} waits`);
+  await node.stop();
+  const words = ['recover', node.path, '--to', join(node.directory, 'out.apexkv')];
+  expect((await kv(...words)).text).toContain(`--skip-entry ${entry}`);
+  expect((await kv(...words, '--skip-entry', entry, '--allow-missing', 'keys')).status).toBe(0);
+});
+
 test('a standby follows cold data', async () => {
   const { source, target, follow, differences } = await start(await coldNode(), 1);
   await follow();

@@ -52,7 +52,7 @@ export function drawDenseConfig(seed: string, streams: Streams, given: RunOverri
   const { schedule } = given;
   const [nodes, groups] = [
     stream.pick(trouble.nodes),
-    stream.pick(trouble.groups ?? [1, 1, 1, 1, 2]),
+    stream.pick(trouble.groups ?? [1, 1, 1, 2, 3]),
   ];
   const kept = ['disk-overtaking', ...(stream.permille(FRAGMENT_PERMILLE) ? ['fragment'] : [])];
   const calm = FAULT_CLASSES.filter((it) => !kept.includes(it));

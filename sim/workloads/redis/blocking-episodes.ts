@@ -57,8 +57,7 @@ export function* blockingEpisode(stage: Stage): Episode {
   const template = stream.pick(POPS);
   const isList = !template.startsWith('BZ');
   const [first, moved] = [`${pair.prefix}first${serial}`, `${pair.prefix}moved${serial}`];
-  // Without the hash tag it is often in another group.
-  const second = `${stream.pick([pair.prefix, pair.prefix.slice(1)])}second${serial}`;
+  const second = drawSecondKey(stage);
   const pop = (timeoutMs: number): Words => {
     const named: Record<string, string> = { first, second, moved, timeout: `${timeoutMs / 1_000}` };
     return template.split(' ').map((word) => named[word] ?? word);
@@ -73,6 +72,14 @@ export function* blockingEpisode(stage: Stage): Episode {
   // The model does not know what has returned, so nothing judges these replies.
   pair.rival.caller.sendAll([first, second, moved].map((key) => ['DEL', key]));
   yield;
+}
+
+/** It is mostly in another group than the pair's keys, if there is one. */
+function drawSecondKey({ scenario, stream, pair, serial }: Stage): string {
+  const own = `${pair.prefix}second${serial}`;
+  const others = ELEMENTS.map((tag) => `{${tag}}${own}`);
+  const apart = others.find((key) => scenario.groupOf(key) !== scenario.groupOf(own));
+  return stream.permille(800) ? (apart ?? own) : own;
 }
 
 const selecting = (database: number): Words => ['SELECT', `${database}`];

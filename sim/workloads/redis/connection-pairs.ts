@@ -90,7 +90,7 @@ class Player {
       () => blockingEpisode({ scenario, stream, pair, serial: ++this.#episodes }),
       () => this.#readOthers(),
     ];
-    return episodes[stream.weighted([6, 3, 1, 2, 2])]!();
+    return episodes[stream.weighted([6, 3, 1, 3, 2])]!();
   }
 
   *#pipeline(): Episode {

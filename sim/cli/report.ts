@@ -24,13 +24,14 @@ export function worldOf(seed: string, { world, nodes, groups, faults }: RunSpec)
   return isDenseSeed(seed) && (nodes ?? groups ?? faults) === null ? 'dense' : 'cluster';
 }
 
-/** A seed also runs in the world of moves, and a wide one in that of reads, unless a flag or a schedule narrows it. */
+/** A wide seed also runs in two other worlds, and an even dense one in that of moves, unless a flag or a schedule narrows it. */
 export function worldsOf(seed: string, spec: RunSpec): WorldName[] {
   const { nodes, groups, faults, schedule } = spec;
   const world = worldOf(seed, spec);
   const isWhole = (nodes ?? groups ?? faults) === null && isWholeSchedule(schedule);
   if (!isWhole || (world !== 'cluster' && spec.world !== 'any')) return [world];
-  return world === 'dense' ? [world, 'moves'] : [world, 'moves', 'reads'];
+  if (world === 'cluster') return [world, 'moves', 'reads'];
+  return BigInt(seed) % 2n === 0n ? [world, 'moves'] : [world];
 }
 
 /** The spec that repeats only the world which the report is about. */

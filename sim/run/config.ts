@@ -94,6 +94,7 @@ export interface DenseConfig {
   /** Whether nothing is meant to disturb the cluster: no fault, no operator and no flood of clients. */
   readonly isCalm: boolean;
   readonly hasFinalScenarios: boolean;
+  readonly damagesValues: boolean;
 }
 
 export interface RunConfig {

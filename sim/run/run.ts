@@ -232,7 +232,7 @@ class Run {
     this.#operator.start();
     startLevelRaises(this.#cluster, () => this.#nemesis.isOver);
     this.#nemesis.start();
-    if (this.#config.nemesis.decayMs > 0 || this.#config.dense !== null)
+    if (this.#config.nemesis.decayMs > 0 || this.#config.dense?.damagesValues === true)
       this.#valueDamage.start(() => this.#nemesis.happens('decay'));
     this.#runSafety();
     this.#safetyMs = world.elapsedMs();

@@ -27,7 +27,7 @@ import { TROUBLES, type Trouble } from './troubles.ts';
 // biome-ignore format: a list
 const MAIN_WORKLOADS: readonly WorkloadName[] = [
   'connections', 'cache', 'calls', 'search', 'queues', 'connections', 'mixed', 'cache', 'scripts',
-  'connections', 'watches', 'etcd', 'calls',
+  'connections', 'watches', 'etcd', 'calls', 'queues', 'connections', 'search', 'cache',
 ];
 // biome-ignore format: a list
 const OTHER_WORKLOADS: readonly WorkloadName[] = [

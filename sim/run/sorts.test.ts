@@ -24,6 +24,13 @@ test.each([13n, 7_301n, 2n ** 63n])(
   },
 );
 
+test('each trouble meets several main workloads', () => {
+  const seeds = [13n, 113n, 213n].flatMap(hundredFrom).filter(isDenseSeed);
+  const own = seeds.filter((seed) => rowFor(seed, TROUBLES) === TROUBLES[0]);
+  const mains = own.map((seed) => configOfSeed(seed, true, NO_OVERRIDES).workloads[0]);
+  expect(new Set(mains).size).toBeGreaterThan(3);
+});
+
 test('a schedule turns off workloads and features of nodes, and leaves the rest as drawn', () => {
   const configs = hundredFrom(13n).map(
     (seed) => [seed, configOfSeed(seed, true, NO_OVERRIDES)] as const,

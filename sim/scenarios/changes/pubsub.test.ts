@@ -248,8 +248,6 @@ test('subscriptions have a limit on their memory, which a closed connection give
 
 test('a user reaches and sees only its channels, and is closed when it loses one', () => {
   const { scenario, leader, one, connect, subscribe } = start();
-  // The reference store knows no users.
-  for (const id of scenario.world.nodes) scenario.cluster.corrupted.add(id);
   const admin = connect(leader);
   const limit = (rules: string): void => {
     expect(admin.ask(`ACL SETUSER default resetchannels ${rules}`)).toEqual(['+OK\r\n']);

@@ -1,6 +1,6 @@
 /**
  * The changes of users that the simulator sends: a `reset` with rules in the order in which ACL LIST
- * shows them, `on` or `off` alone, those of `requirepass` and of a password's flag, and DELUSER.
+ * shows them, `on` or `off` alone, a first `resetchannels`, those of `requirepass` and of a password's flag, and DELUSER.
  * The other rules have tests of their own.
  */
 import { SINCE } from '../../../../src/core/capabilities.ts';
@@ -29,6 +29,8 @@ function setUser(draft: Draft, name: string, first: string, ...rest: string[]) {
   let rules = [first, ...old];
   if (first === 'reset') rules = rest;
   else if (first === 'resetpass') rules = [state!, ...rest, ...rights];
+  else if (first === 'resetchannels')
+    rules = [state!, ...old.flatMap((rule) => (rule === '&*' ? rest : rule))];
   else if ([first, ...rest].some((rule) => /^[#!]/.test(rule))) {
     rules = withHashes([state!, ...old], [first, ...rest]);
   } else if (rest.length > 0) fail('the reference does not know these rules');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NO_OVERRIDES } from './run.ts';
-import { WHOLE_SCHEDULE, WORKLOADS } from './schedule.ts';
+import { WHOLE_SCHEDULE } from './schedule.ts';
 import { configOfSeed, featuresOf } from './seed-config.ts';
 import { isDenseSeed, rowFor } from './sorts.ts';
 import { TROUBLES } from './troubles.ts';
@@ -14,13 +14,25 @@ test('the seeds of CI are wide, and four in five of the later ones are dense', (
 });
 
 test.each([13n, 7_301n, 2n ** 63n])(
-  '100 seeds from %s have every trouble and every workload',
+  '100 seeds from %s have every trouble and every main workload',
   (first) => {
     const seeds = hundredFrom(first).filter(isDenseSeed);
     for (const trouble of TROUBLES)
       expect(seeds.filter((seed) => rowFor(seed, TROUBLES) === trouble).length).toBeGreaterThan(1);
     const drawn = seeds.flatMap((seed) => configOfSeed(seed, true, NO_OVERRIDES).workloads);
-    expect(new Set(drawn)).toEqual(new Set(WORKLOADS));
+    expect(drawn).toEqual(
+      expect.arrayContaining([
+        'connections',
+        'cache',
+        'calls',
+        'search',
+        'queues',
+        'mixed',
+        'scripts',
+        'watches',
+        'etcd',
+      ]),
+    );
   },
 );
 

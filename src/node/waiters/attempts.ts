@@ -134,7 +134,7 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
       const isHeld =
         pop !== null && endAttempt(node, pop, outcome, hasClient(node, waiter) ? connection : null);
       if (isEarly && hasFailed(outcome)) giveUpShare(node, waiter);
-      else if (!isStream && lacksRoom(node, outcome)) awaitRoom(node, waiter);
+      else if (!isStream && !waiter.isOver && lacksRoom(node, outcome)) awaitRoom(node, waiter);
       else if (typeof outcome === 'string') retry(node, waiter, outcome);
       else if (!hasClient(node, waiter)) {
         if (kind === 'pop' && !isHeld) returns.add(waiter, queue.route, outcome);

@@ -11,11 +11,11 @@ interface Output {
 const run = (seed: number, canary: string): Promise<Output> =>
   runSim('--seed', `${seed}`, '--mutant', canary, '--json');
 
-/** Returns the first failing seed. Some seeds never reach the changed code. */
-async function fail(canary: string): Promise<Output> {
+/** Returns the first seed that fails this checker. Some never reach the changed code, or fail another first. */
+async function fail(canary: string, checker = /./): Promise<Output> {
   for (let seed = 2; seed < 8; seed++) {
     const output = await run(seed, canary);
-    if (output.json.verdict !== 'pass') return output;
+    if (output.json.verdict !== 'pass' && checker.test(`${output.json.checker}`)) return output;
   }
   throw new Error(`${canary} did not fail`);
 }
@@ -29,7 +29,7 @@ test.each([
   ['the SWIM world', 'canary-swim', /^swim-/, 'seed'],
   ['a purity trap', 'canary-wall', /^internal$/, 'Math.random was used'],
 ])('a failure seen by %s is a violation: exit 10', async (_, canary, checker, said) => {
-  const { exitCode, text, json } = await fail(canary);
+  const { exitCode, text, json } = await fail(canary, checker);
   expect(exitCode).toBe(10);
   expect(json.verdict).toBe('violation');
   expect(json.checker).toMatch(checker);

@@ -146,10 +146,9 @@ export function runCommandList(
   list: TextCommandList,
   ticketKey: string | null = null,
 ): Answer {
-  const { commands } = list;
-  // A node puts the counts after all other conditions.
-  const conditions = list.conditions.filter(({ kind }) => kind !== SUBSCRIBERS);
-  draft.request.subscribers.push(...countedIn(list.conditions[conditions.length]?.key ?? ''));
+  const { commands, conditions } = list;
+  const counts = conditions.find(({ kind }) => kind === SUBSCRIBERS);
+  draft.request.subscribers.push(...countedIn(counts?.key ?? ''));
   const asksForKeys = commands.some(({ asks }) => asks % 2 === 1);
   const mayAsk =
     draft.level >= SINCE.moreInScripts &&
@@ -160,7 +159,7 @@ export function runCommandList(
   const hasExpiredFields = ({ database, key }: Place): boolean =>
     firstDeadlineOf(draft.find(key, database)?.value ?? '') < draft.time;
   const failed = conditions.findIndex(
-    (it) => it.kind !== OBSERVED && (!draft.hasRevision(it, it.revision) || hasExpiredFields(it)),
+    (it) => it.kind === 0 && (!draft.hasRevision(it, it.revision) || hasExpiredFields(it)),
   );
   if (failed >= 0) {
     const revision = draft.reportedRevision(conditions[failed]!, conditions[failed]!.revision);

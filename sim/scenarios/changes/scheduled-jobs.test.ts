@@ -35,6 +35,8 @@ test.each([1, 3])('a job returns at once if its push fails, in %d groups', (grou
     [['SADD queues new', 'LPUSH text a']],
     [[NOTE], ['LPUSH text a']],
     [['PING'], ['GET text'], ['MULTI'], ['LPUSH q', 'EXEC']],
+    [['MULTI', NOTE, 'LPUSH text a', 'EXEC']],
+    [['MULTI', 'GET text', 'SADD queues newer', 'LPUSH text a', 'EXEC']],
   ];
   for (const [at, pipelines] of failing.entries()) {
     const scheduler = take();
@@ -62,7 +64,11 @@ test('a job returns if a full quota refuses its push', () => {
   const { ask, say, take, places } = startScheduler();
   const scheduler = take();
   ask(`SET filler ${'f'.repeat(9000)}`, 'SETTINGS SET quota 4000');
-  expect(say(scheduler, NOTE, `LPUSH q ${'x'.repeat(100_000)}`)).toMatch(/^OOM/);
+  const push = `LPUSH q ${'x'.repeat(100_000)}`;
+  expect(say(scheduler, NOTE, push)).toMatch(/^OOM/);
+  expect(places()).toBe('schedule');
+  expect(say(scheduler, TAKE)).toBe('a');
+  expect(say(scheduler, 'MULTI', NOTE, push, 'EXEC')).toMatch(/OOM/);
   expect(places()).toBe('schedule');
 });
 

@@ -1,6 +1,7 @@
 /** What a node keeps for one client connection. */
 
 import type { LogIndex, Millis } from '../../base/units.ts';
+import type { Arena } from '../../core/arena.ts';
 import { isResumable, type ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import type { ResultLane } from '../../core/results.ts';
@@ -27,8 +28,8 @@ export interface PopReceipts {
   /** Input has arrived, and is not parsed yet. */
   heard(): void;
   completed(slot: number, lane: ResultLane, row: number): void;
-  /** The reply in this row of the slots is an error that starts with `word`. */
-  failed(at: number, word: string): void;
+  /** The reply in this row of the slots is written. It fills `arena` from `from` on. */
+  replied(at: number, arena: Arena, from: number): void;
   flushed(sentBytes: number): void;
   /** Takes the net port's event. */
   unacknowledged(bytes: number): void;

@@ -194,7 +194,7 @@ export class ReplyWriter {
     if (from === arena.used) return;
     const error = errorWord(arena.bytes, from);
     this.#counter.count(connection, at, error);
-    if (error !== null) connection.receipts?.failed(at, error);
+    connection.receipts?.replied(at, arena, from);
     if (error === 'ERR')
       this.#counter.refusals.addFromReply(arena.bytes, from, connection.protocol.login);
     if ((slots.tag[at]! & TAG.SILENT) !== 0) arena.used = from;

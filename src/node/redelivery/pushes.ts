@@ -6,9 +6,25 @@
  *    A write that changes nothing is only its start, like the SADD before Sidekiq's LPUSH.
  * 2. The job is delivered once all of those have been answered without an error.
  */
+import type { Arena } from '../../core/arena.ts';
+import { Rows } from '../../core/commands/result-reader.ts';
+import { errorWord } from '../../core/protocol/resp/activity/counts.ts';
 import type { Pop } from './state.ts';
 
 const NONE: readonly Pop[] = [];
+
+const ARRAY = 0x2a;
+
+/** Whether the reply is an error, or has one as an element, as that of EXEC may. */
+export function showsFailure({ bytes, used }: Arena, from: number): boolean {
+  // A client answers NOSCRIPT with the script's text.
+  if (bytes[from] !== ARRAY) return (errorWord(bytes, from) ?? 'NOSCRIPT') !== 'NOSCRIPT';
+  const rows = new Rows();
+  rows.beginRows(bytes.subarray(from, used), used - from);
+  for (let left = rows.nextInteger(); left > 0; left--, rows.skipReply())
+    if (errorWord(rows.source, rows.at) !== null) return true;
+  return false;
+}
 
 export class Pushes {
   /** Oldest first. The first `#applied` of them have had a write that changed something. */

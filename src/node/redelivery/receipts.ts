@@ -19,7 +19,9 @@
  * 8. A script's job is held until it is pushed (pushes.ts), and returns if the push fails or the connection
  *    breaks first. Without a push, it is delivered when the client leaves or the reply is no longer young.
  */
+
 import { NEVER } from '../../base/units.ts';
+import type { Arena } from '../../core/arena.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
@@ -28,7 +30,7 @@ import { SEVERAL } from '../clients/slots.ts';
 import { isAboutToStop } from '../common.ts';
 import type { Route } from '../route.ts';
 import { noteResult, takeReset } from './outcomes.ts';
-import { Pushes } from './pushes.ts';
+import { Pushes, showsFailure } from './pushes.ts';
 import { settlementsOf } from './settlements.ts';
 import type { Pop } from './state.ts';
 import type { RedeliveryView } from './view.ts';
@@ -132,11 +134,11 @@ export class Receipts implements PopReceipts {
       this.#pushes.noteChange(slot, slots.tail);
   }
 
-  failed(at: number, word: string): void {
+  replied(at: number, arena: Arena, from: number): void {
     const { slots } = this.#connection;
-    // A client answers NOSCRIPT with the script's text.
-    if (this.#pushes.pops.length === 0 || word === 'NOSCRIPT') return;
+    if (this.#pushes.pops.length === 0) return;
     if (!slots.isWrite(at) && (slots.tag[at]! & TAG.REJECTED) === 0) return;
+    if (!showsFailure(arena, from)) return;
     const slot = slots.head + ((at - slots.head) & (slots.tag.length - 1));
     this.#endPushes(this.#isPushed);
     this.#giveBack(this.#pushes.takeWhile(({ pushFrom }) => pushFrom <= slot));

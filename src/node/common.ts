@@ -191,7 +191,7 @@ export function failNode(node: PhaseView, failure: Failure): void {
   advance(node, 'fail');
 }
 
-/** A closing node refuses new requests. */
+/** A closing node refuses new requests, at first except those of Redis clients. */
 export const isClosing = (stopping: Stopping | null): boolean =>
   stopping !== null && stopping.closeUntil !== null;
 

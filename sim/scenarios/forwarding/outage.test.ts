@@ -150,6 +150,53 @@ describe('a write in doubt', () => {
 });
 
 describe('an orderly stop', () => {
+  test.each(['leader', 'one'] as const)('of node %s lets a worker finish its job', (role) => {
+    const started = startThree(NEW);
+    const { scenario, other, connect } = started;
+    const node = started[role];
+    const [pool, subscriber, near, far] = [
+      connect(node),
+      connect(node),
+      connect(node),
+      connect(other),
+    ];
+    subscriber.ask('SUBSCRIBE orders');
+    for (const worker of [near, far]) worker.send(['BRPOP jobs 0']);
+    pool.ask('SET unacked 1');
+    scenario.shutDown(node);
+    for (let count = 1; count <= 4; count++) {
+      scenario.pass(30);
+      expect(pool.ask('MULTI', 'INCR acks', 'EXEC')[2]).toBe(`*1\r\n:${count}\r\n`);
+    }
+    connect(other).ask('LPUSH jobs a');
+    scenario.until(() => pool.isClosed);
+    expect([subscriber.isClosed, near.isClosed]).toEqual([false, false]);
+    scenario.until(() => subscriber.isClosed && near.isClosed);
+    expect([near.texts(), far.texts()]).toEqual([[], []]);
+    expect(far.texts(1)).toEqual([`*2\r\n${bulk('jobs')}${bulk('a')}`]);
+  });
+
+  test('refuses a client that never pauses before it closes its connection', () => {
+    const { scenario, one, other, connect } = startThree(NEW);
+    const client = connect(one);
+    client.ask('PING');
+    scenario.shutDown(one);
+    let [count, reply] = [0, client.ask('INCR n')[0]!];
+    for (; reply.startsWith(':'); count++) {
+      scenario.pass(20);
+      reply = client.ask('INCR n')[0]!;
+    }
+    expect([reply, ...connect(other).ask('GET n')]).toEqual([error('LOADING'), bulk(`${count}`)]);
+  });
+
+  test('refuses a write at once if no other node can lead', () => {
+    const { scenario, connect, near } = startCutOff();
+    const client = connect(near);
+    client.ask('PING');
+    scenario.shutDown(near);
+    expect(client.ask('INCR n')).toEqual([error('LOADING')]);
+  });
+
   test('finds the outcome of a write whose leader changes meanwhile', () => {
     const { scenario, leader, one, other, connect } = startThree();
     const client = connect(one);

@@ -315,6 +315,10 @@ export class Connections {
     return this.#dirty.length > 0 || this.out.ready.length > 0;
   }
 
+  get hasRedisClients(): boolean {
+    return this.#rows.values().some(isRedisClient);
+  }
+
   /** Whether a Redis client waits for a reply in a pipeline whose writes may have run. */
   get hasOpenRedisWrites(): boolean {
     for (const connection of this.#rows.values()) {
@@ -416,13 +420,15 @@ export class Connections {
     for (const id of this.#rows.keys()) this.close(id, 'stopping');
   }
 
-  /** Closes only idle connections. Busy ones stay, so that requests in transit get a refusal. */
+  /** Closes only idle connections. Busy ones stay, so that requests in transit get a reply. */
   closeIdle(now: Millis): void {
     this.intake.isStopping = true;
     for (const connection of this.#rows.values()) {
       const { id, slots, activeAt, protocol } = connection;
       if (protocol.http !== null) protocol.http.dialect.drain();
       else if (isResumable(protocol)) this.intake.offer(connection);
+      // A worker starts over when it loses its subscription, so that stays while it is served.
+      else if (this.intake.servesRedis && protocol.resp?.subscriptions) continue;
       else if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id, 'stopping');
     }
   }

@@ -33,8 +33,10 @@ export class Intake {
   openWork = 0;
   /** The part of it that belongs to postponed searches, which the node runs only a few at a time. */
   postponedWork = 0;
-  /** The node refuses every further request, so none need wait for its client to read. */
+  /** The node is closing, so no request need wait for its client to read. */
   isStopping = false;
+  /** The closing node still runs the requests of Redis clients (lifecycle/stopping.ts). */
+  servesRedis = false;
   /** When a request last followed that of another connection. */
   sharedAt = 0;
   #lastSenderId = -1;

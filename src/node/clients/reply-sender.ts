@@ -98,8 +98,8 @@ export class ReplySender {
     const { slots } = connection;
     const at = slots.at(slot);
     if (!isRetriedByClients(slots.failure[at]!.code)) return true;
-    const mayWrite =
-      slot < lastWrite || (!this.#intake.isStopping && hasUnseenInput(connection, slot, now));
+    const runsMore = !this.#intake.isStopping || this.#intake.servesRedis;
+    const mayWrite = slot < lastWrite || (runsMore && hasUnseenInput(connection, slot, now));
     if (mayWrite === true) slots.flags[at]! |= RESP_FLAG.WRITES_FOLLOW;
     if (mayWrite !== 'wait') return true;
     this.#postpone(connection, connection.heardAt + SILENCE_MS);

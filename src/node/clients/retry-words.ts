@@ -7,7 +7,7 @@
  * 1. The refusal starts with REFUSED if a later write has run or may run, or if input is unparsed.
  * 2. The rest of a pipeline may still be in the network. So the refusal waits until the connection
  *    has been silent for a while. If more arrives first, it starts with REFUSED.
- * 3. It need not wait if nothing more can run: the connection or the node is closing.
+ * 3. It need not wait if nothing more can run: the connection is closing, or the node refuses everything.
  * 4. redis-py sends a whole pipeline again if any of its replies is LOADING. So that word also promises
  *    that no earlier write of the pipeline has run. If one may have, the refusal keeps the word
  *    CLUSTERDOWN or TRYAGAIN, after which redis-py does not retry.

@@ -14,6 +14,8 @@ export interface WorkerHost {
 export const hostOf = ({ address }: Connection): string => address.replace(/:\d+$/, '');
 
 export class WorkerHosts {
+  /** When gossip last said that a node, perhaps this one, has begun to close its connections. */
+  nodeLeftAt = Number.NEGATIVE_INFINITY;
   /** There are workers, and a group is nearly full. requests/after-pop.ts keeps this current. */
   needMargin = false;
   /** The memory, the disks or `maxmemory` are nearly full, so workers may need their margin far below the quota. */

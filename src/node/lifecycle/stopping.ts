@@ -9,6 +9,9 @@
  *
  * A stop must leave no write in doubt. So closing may use the time that the transfers have left over
  * while a Redis client's write is open, and a request that may have run in part is not refused.
+ *
+ * A worker that is refused or disconnected with a job in hand may drop or repeat it. So while other nodes
+ * lead, closing starts by serving Redis clients, and the blocking pops of all nodes wait (waiters/step.ts).
  */
 
 import { millis } from '../../base/units.ts';
@@ -22,12 +25,14 @@ import { stepGossip } from '../membership/gossip.ts';
 import { endThrottle } from '../proposals/throttle.ts';
 import type { Requester } from '../requester.ts';
 import { refuseParked } from '../requests/park.ts';
+import { leaderOf } from '../route.ts';
 import type { LifecycleView } from './view.ts';
 
 /** The time for transfers, in election timeouts. CLOSE_MS is the time for replies after that. */
 const TRANSFER_TIMEOUTS = 3;
 const CLOSE_MS = 1000;
-/** Closing starts by refusing requests for this long. Most clients then switch nodes. */
+/** Closing serves Redis clients for at most SERVE_MS, and then refuses requests. Most clients then switch nodes. */
+const SERVE_MS = 400;
 const REFUSE_MS = 200;
 const POLL_MS = 10;
 
@@ -44,8 +49,10 @@ export function continueStopping(node: LifecycleView): void {
   if (stopping === null || node.phase === 'stopped' || node.phase === 'failed') return;
   const isTransferring = node.lifecycle.state === 'serving.transferring';
   if (isTransferring && !finishTransfers(node, stopping)) return;
+  const { intake } = node.connections;
   if (stopping.closeUntil === null) {
-    stopping.refuseUntil = millis(node.now + REFUSE_MS);
+    stopping.refuseUntil = millis(node.now + SERVE_MS + REFUSE_MS);
+    intake.servesRedis = true;
     stopping.closeUntil = millis(node.now + CLOSE_MS);
     endThrottle(node);
     stepGossip(node, { kind: 'leave' });
@@ -57,8 +64,12 @@ export function continueStopping(node: LifecycleView): void {
     const until = Math.min(node.now + 2 * LAST_REPLIES_MS, stopping.transferUntil + CLOSE_MS);
     stopping.closeUntil = millis(Math.max(stopping.closeUntil, until));
   }
+  if (intake.servesRedis && (node.now >= stopping.refuseUntil! - REFUSE_MS || !mayServe(node))) {
+    intake.servesRedis = false;
+    stopping.refuseUntil = millis(Math.min(stopping.refuseUntil!, node.now + REFUSE_MS));
+  }
   if (isAboutToStop(node)) refuseParked(node);
-  else refuseParked(node, ({ requester }) => mayHaveRunInPart(node, requester));
+  else if (!intake.servesRedis) refuseParked(node, (it) => mayHaveRunInPart(node, it.requester));
   const refuseUntil = stopping.refuseUntil!;
   // A booting node has refused its clients all along, so it closes them at once.
   if (node.phase === 'serving' && node.now < refuseUntil) node.connections.closeIdle(node.now);
@@ -68,6 +79,18 @@ export function continueStopping(node: LifecycleView): void {
   if (isDrained(node)) advance(node, 'closed');
   else if (node.now >= stopping.closeUntil) advance(node, 'overdue');
 }
+
+/** An election does not end it, because a transfer is over before the new leader is known. */
+function mayServe(node: LifecycleView): boolean {
+  if (node.phase !== 'serving' || !node.connections.hasRedisClients) return false;
+  return node.routes.every((route) => {
+    const leader = leaderOf(node, route);
+    return leader === null ? route.routing.lostQuorum === null : staysOn(node, leader);
+  });
+}
+
+const staysOn = ({ config, swim }: LifecycleView, { id }: Member): boolean =>
+  id !== config.id && swim?.members.get(id)?.state !== 'left';
 
 const isDrained = ({ connections, waiters, redelivery }: LifecycleView): boolean =>
   connections.count === 0 && !waiters.mayHoldElements && !redelivery.isSettling;
@@ -89,7 +112,7 @@ function finishTransfers(node: LifecycleView, { transferUntil }: Stopping): bool
 
 /** Starts transfers. Returns true once we lead no group that has another voter that stays. */
 function transferAll(node: LifecycleView): boolean {
-  const isStaying = ({ id }: Member): boolean => node.swim?.members.get(id)?.state !== 'left';
+  const isStaying = (member: Member): boolean => staysOn(node, member);
   let isDone = true;
   for (const group of node.groups) {
     const target = chooseTransferTarget(node, group, isStaying);

@@ -54,6 +54,8 @@ export function stepGossip(node: MembershipView, event: SwimEvent): void {
     if (probe !== null) noteEnd(node, probe, event);
     node.timings.pingedAt = node.connections.micros;
   }
+  if (out.changes.some(({ state }) => state === 'left'))
+    node.connections.workers.nodeLeftAt = node.now;
   for (const { target, bytes } of out.datagrams) node.ports.net.sendGossip(target, bytes);
 }
 

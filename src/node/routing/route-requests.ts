@@ -13,6 +13,7 @@ import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import { isRedisClient } from '../clients/retry-words.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { isClosing, wake } from '../common.ts';
 import { hold } from '../directory/polls.ts';
@@ -97,6 +98,9 @@ function routeRow(
   }
 }
 
+const isShutOut = ({ stopping, connections }: RoutingView, connection: Connection): boolean =>
+  isClosing(stopping) && !(connections.intake.servesRedis && isRedisClient(connection));
+
 function routeCommand(
   node: RoutingView,
   connection: Connection,
@@ -109,7 +113,7 @@ function routeCommand(
   const { isKnown } = node.connections.logins.users;
   const isServing = node.phase === 'serving' && (isKnown || mayHold(node, flags));
   const isMember = node.roster.standing === 'member';
-  if (node.ring === null || !isServing || !isMember || isClosing(node.stopping)) {
+  if (node.ring === null || !isServing || !isMember || isShutOut(node, connection)) {
     const { standing } = node.roster;
     const detail = standing === 'removed' ? REMOVED : standing === 'claimed' ? CLAIMED : null;
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
@@ -218,7 +222,7 @@ function sendHeld(node: RoutingView, connection: Connection, takesAll: boolean):
   for (const { route, request } of takeReady(node, connection, takesAll)) {
     const { requester, slot } = request;
     if (!requester.isOpen(slot)) continue;
-    if (isClosing(node.stopping)) refuseOne(node, requester, slot, 'UNAVAILABLE');
+    if (isShutOut(node, connection)) refuseOne(node, requester, slot, 'UNAVAILABLE');
     else routeTo(node, route, connection, request, false);
   }
 }

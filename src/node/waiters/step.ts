@@ -41,8 +41,13 @@ const workOf = ({ wait, payload }: Waiter): number =>
 export const areWaitersIdle = ({ all, requests, returns }: Waiters): boolean =>
   all.size === 0 && !requests.hasWrites && returns.bytes === 0;
 
-const isLeaving = ({ stopping, roster }: WaitersView): boolean =>
-  isClosing(stopping) || roster.standing !== 'member';
+const isLeaving = ({ stopping, roster, connections }: WaitersView): boolean =>
+  (isClosing(stopping) && !connections.intake.servesRedis) || roster.standing !== 'member';
+
+/** A worker may have other connections at a node that stops. It gets no job until those are closed. */
+const STOP_PAUSE_MS = 600;
+const awaitsStop = ({ now, connections }: WaitersView, { wanted, wait }: Waiter): boolean =>
+  now < connections.workers.nodeLeftAt + STOP_PAUSE_MS && wanted !== null && wait.kind !== 'read';
 
 /** Runs after the turn's requests are routed, and adds to the same batches. */
 export function serveWaiters(node: WaitersView): void {
@@ -97,6 +102,7 @@ function advance(node: WaitersView, waiter: Waiter): void {
   if (!hasClient(node, waiter)) hangUp(node, waiter);
   else if (waiter.isAttempting) return;
   else if (waiter.connection.isClosing || isLeaving(node)) hangUp(node, waiter);
+  else if (awaitsStop(node, waiter)) later(node, waiter);
   else {
     if (waiter.isBlocked && !waiter.isProbed) reviewAssumption(node, waiter);
     const reply = endOf(node, waiter);

@@ -170,12 +170,10 @@ export async function throughRollingRestart(fixture: Fixture): Promise<string> {
     return `${queue.name}: ${added.length} jobs, ${missing.length - kept} dropped, ${kept} kept as started or failed, ${repeats} twice, ${runs.restarts} restarts`;
   });
   const lost = sidekiq.missing.filter((job) => !sidekiqDrops(sidekiq.queue, job));
-  // Celery itself restores a task whose acknowledgement a stopping node has refused.
-  const unacknowledged = ({ queue }: Load) => queue.worker.output.split("Couldn't ack").length - 1;
-  const report = `${figures.join('. ')}. Celery could not acknowledge ${unacknowledged(loads[1]!)} tasks`;
+  const report = figures.join('. ');
   demand(lost.length === 0, `${report}. Lost: ${lost.slice(0, 20).join(' ')}`);
   demand(
-    loads.every((load) => load.repeats <= unacknowledged(load)),
+    loads.every(({ repeats }) => repeats === 0),
     report,
   );
   return report;

@@ -1,5 +1,5 @@
 /**
- * Real workers lose no job through kills, stops and outages, and redelivery repeats none in a rolling restart.
+ * Real workers lose no job through kills, stops and outages, and run none twice in a rolling restart.
  * The short size has only a client that stands in for Sidekiq's scheduler.
  */
 
@@ -52,7 +52,7 @@ sideBySide(
 );
 
 systemTest(
-  'rolling: a rolling restart repeats no job of Sidekiq or RQ, and none that Celery has acknowledged',
+  'rolling: Sidekiq, Celery and RQ repeat no job in a rolling restart',
   async (fixture) => {
     await installed();
     return await throughRollingRestart(fixture);

@@ -84,38 +84,50 @@ systemTest('refusal: a flood ends in MEMORY_FULL, and reads and deletes go on', 
   await judgePeaks(cluster);
 });
 
-systemTest('eviction: under allkeys-lru the same flood gets no error', async (fixture) => {
-  const cluster = await boot(fixture, '--maxmemory-policy', 'allkeys-lru');
-  assert.equal(await flood(cluster), null);
-  await judgePeaks(cluster);
-});
+systemTest(
+  'eviction: under allkeys-lru the same flood gets no error',
+  async (fixture) => {
+    const cluster = await boot(fixture, '--maxmemory-policy', 'allkeys-lru');
+    assert.equal(await flood(cluster), null);
+    await judgePeaks(cluster);
+  },
+  { from: 'full' },
+);
 
-systemTest('large values: a queue of the largest values is taken and drained', async (fixture) => {
-  const cluster = await boot(fixture);
-  const job = new Uint8Array(VALUE_BYTES_MAX).fill(1);
-  const repeat = async (command: Word[]): Promise<void> => {
-    for (let bytes = 0; bytes < LIMIT_BYTES / 2; bytes += job.length) {
-      await until('the cluster takes the command', 60_000, async () => {
-        const error = await send(cluster, [command]);
-        assert.match(error ?? 'OVERLOADED', /OVERLOADED/);
-        return error === null;
-      });
-    }
-  };
-  await Promise.all([1, 2].map((queue) => repeat(['RPUSH', `queue${queue}`, job])));
-  await Promise.all([1, 2].map((queue) => repeat(['LPOP', `queue${queue}`])));
-  await judgePeaks(cluster);
-});
+systemTest(
+  'large values: a queue of the largest values is taken and drained',
+  async (fixture) => {
+    const cluster = await boot(fixture);
+    const job = new Uint8Array(VALUE_BYTES_MAX).fill(1);
+    const repeat = async (command: Word[]): Promise<void> => {
+      for (let bytes = 0; bytes < LIMIT_BYTES / 2; bytes += job.length) {
+        await until('the cluster takes the command', 60_000, async () => {
+          const error = await send(cluster, [command]);
+          assert.match(error ?? 'OVERLOADED', /OVERLOADED/);
+          return error === null;
+        });
+      }
+    };
+    await Promise.all([1, 2].map((queue) => repeat(['RPUSH', `queue${queue}`, job])));
+    await Promise.all([1, 2].map((queue) => repeat(['LPOP', `queue${queue}`])));
+    await judgePeaks(cluster);
+  },
+  { from: 'full' },
+);
 
-systemTest('short writes: a pipeline changes more cold values than fit', async (fixture) => {
-  const cluster = await boot(fixture);
-  const keys = keysOf(0).slice(0, LIMIT_BYTES / MIB);
-  for (const key of keys)
-    assert.equal(await send(cluster, [['SETRANGE', key, `${MIB}`, 'v']]), null);
-  const expiries = keys.map((key) => ['EXPIRE', key, '9999']);
-  assert.equal(await send(cluster, [...expiries, ['SET', 'new', 'v']]), null);
-  await judgePeaks(cluster);
-});
+systemTest(
+  'short writes: a pipeline changes more cold values than fit',
+  async (fixture) => {
+    const cluster = await boot(fixture);
+    const keys = keysOf(0).slice(0, LIMIT_BYTES / MIB);
+    for (const key of keys)
+      assert.equal(await send(cluster, [['SETRANGE', key, `${MIB}`, 'v']]), null);
+    const expiries = keys.map((key) => ['EXPIRE', key, '9999']);
+    assert.equal(await send(cluster, [...expiries, ['SET', 'new', 'v']]), null);
+    await judgePeaks(cluster);
+  },
+  { from: 'full' },
+);
 
 /** Sends each command on a connection of its own, to the nodes in turn. They all arrive together. Returns the number of keys afterwards. */
 async function burst(

@@ -30,4 +30,18 @@ export const ROOM_MUTANTS = mutantsOf('cluster', [
       },
     ],
   },
+  {
+    id: 'ROOM3',
+    tier: 'directed',
+    violates: [],
+    also: ['memory-bound'],
+    note: 'a ceiling refuses writes although all members have room',
+    edits: [
+      {
+        file: 'src/node/storage/room.ts',
+        find: 'bytes: ceilingOf(pinned, memoryBytes,',
+        replace: 'bytes: ceilingOf(pinned, Math.min(memoryBytes, 0),',
+      },
+    ],
+  },
 ]);

@@ -22,7 +22,7 @@ import type { History } from './dashboard/history.ts';
 import { positionOf } from './groups/view.ts';
 import { type Check, checksOf, isReady } from './health/health.ts';
 import { phaseNames } from './health/phase-names.ts';
-import { refusalsOf } from './health/refusals.ts';
+import { refusalReasons } from './health/refusals.ts';
 import type { Host } from './host.ts';
 import { type Answer, json, refusal, text, withHeaders } from './http/answer.ts';
 import { Transfer } from './http/transfer.ts';
@@ -160,7 +160,7 @@ function health({ node, version, surroundings, warnings }: Host): Answer {
     membership: node.roster.standing,
     ...phaseNames(node.phase),
     failure: node.failure,
-    writesRefused: refusalsOf(node).map(({ reason }) => reason),
+    writesRefused: refusalReasons(node),
     groups: node.groups.map(groupHealth),
     helpers: around.helpers.map(({ name, state, restarts, lastFailure }) => {
       return { name, state, restarts, lastFailure };

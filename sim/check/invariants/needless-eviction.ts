@@ -4,7 +4,7 @@
  * 1. A leader chooses victims by the state that it has applied, less the victims that it has in flight. For
  *    each victim, the reference must have exceeded `maxmemory` or the cache's size by that count.
  * 2. The rule is silent where a leader also counts what the log does not show: near the quota, while the
- *    cache is exhausted, and while a member is short of memory.
+ *    cache is exhausted, while a member is short of memory, and while groups with a home group together exceed `maxmemory`.
  * 3. Under LRU and `volatile-ttl`, the victims must on average be among the keys that should go first. The
  *    log shows no reads, so this counts only writes as uses, and only the keys of cache-clients.ts.
  */

@@ -5,6 +5,7 @@
  *    that was larger when the node began to lead, or when its limit was lowered, counts from that size.
  *    What the simulator proposes past the leader's checks does not count.
  * 2. A node whose disk takes no values stops applying once its stores have also used the memory of one request.
+ * 3. No ceiling refuses a request for memory before a node has had a limit. The reference takes such refusals as they come.
  *
  * A store counts as too large only if both its reckoned size and its real memory are.
  */
@@ -33,15 +34,22 @@ interface Leadership {
 }
 
 export class StoreSizeCheck {
+  #hasSeenLimit = false;
   readonly #leaderships = new WeakMap<Group, Leadership>();
   /** Since when each node has been beyond rule 2, and its applied entries once it must have noticed. */
   readonly #blocked = new WeakMap<NodeState, { readonly since: number; applied: number | null }>();
 
-  /** Rule 1. Call it when the group has applied the entry. */
+  /** Rules 1 and 3. Call it when the group has applied the entry. */
   applied(node: NodeState, group: Group, entry: Uint8Array): void {
     const { raft, store } = group;
     const limitBytes = node.space.memory.fullBytes;
     const term = entryTerm(entry);
+    this.#hasSeenLimit ||= limitBytes < Number.MAX_SAFE_INTEGER;
+    if (store.ceilings.memoryRefusals > 0 && !this.#hasSeenLimit)
+      violate(
+        'memory-bound',
+        `group ${group.id} has refused a write for memory, which no node limits`,
+      );
     if (raft.leading === null || term !== raft.currentTerm) return;
     if (limitBytes === Number.MAX_SAFE_INTEGER) return void this.#leaderships.delete(group);
     const bytes = pinnedBytes(store);
@@ -72,6 +80,7 @@ export class StoreSizeCheck {
   afterTurn(node: NodeState): void {
     const { config, groups, now, space } = node;
     const { fullBytes, isDiskFull } = space.memory;
+    this.#hasSeenLimit ||= fullBytes < Number.MAX_SAFE_INTEGER;
     const bytesMax = fullBytes + Math.min(fullBytes, config.requestMemoryBytes) + SLACK_BYTES;
     const bytes = isDiskFull ? groups.reduce((sum, { store }) => sum + memoryBytesOf(store), 0) : 0;
     if (bytes <= bytesMax) return void this.#blocked.delete(node);

@@ -6,6 +6,7 @@ import { OPERATION } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { MEMORY } from '../../../src/node/storage/memory-room.ts';
+import { summedBytes, summedMaxmemory } from '../../../src/node/storage/room.ts';
 import type { Choice } from '../invariants/needless-eviction.ts';
 
 export const proposesVictims = (event: RaftEvent): boolean =>
@@ -14,10 +15,11 @@ export const proposesVictims = (event: RaftEvent): boolean =>
   event.count > 0 &&
   operationAt(event.bytes, ENTRY_HEADER_BYTES) === OPERATION.EVICT;
 
-/** Null: the leader is in the middle of an entry, or a member is short of memory. */
+/** Null: the leader is in the middle of an entry, a member is short of memory, or the groups together exceed `maxmemory`. */
 export function choiceOf(node: NodeState, { store, raft, evictor }: Group): Choice | null {
   if (evictor === null || store.paused !== null) return null;
   if (node.space.memory.worstLevel !== MEMORY.AMPLE) return null;
+  if (summedMaxmemory(node) > 0 && summedBytes(node) > summedMaxmemory(node)) return null;
   const { id, storeMemoryBytesMax } = node.config;
   const memoryBytes = storeMemoryBytesMax / node.groups.length;
   return {

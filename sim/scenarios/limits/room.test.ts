@@ -7,6 +7,7 @@ import { storeFootprint } from '../../../src/core/engine/table/footprint.ts';
 import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { hasSearchWork } from '../../../src/core/features/search/index/background.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
+import { areWritesRefusedForSpace } from '../../../src/node/storage/disk-space.ts';
 import { MEMORY } from '../../../src/node/storage/memory-room.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { type Knobs, startSettled, startThree } from '../directed.ts';
@@ -85,6 +86,19 @@ describe('a burst of writes that the leader cannot foresee', () => {
     for (const tag of range(12)) client.ask(['RPUSH', `{${tag}}`, ...ELEMENTS]);
     const copies = range(120).map((n) => `COPY {${n % 12}} {${n % 12}}${n}`);
     expect(burst(scenario, 1, copies).peakBytes).toBeLessThan(5.5 * MIB);
+  });
+
+  test('leaves one of many groups the room for a long write, and for a copy of it', () => {
+    const knobs = {
+      fullMemoryBytes: 4 * MIB,
+      requestMemoryBytes: MIB,
+      settings: { groupCount: 13 },
+    };
+    const client = new ScriptedRedisClient(startSettled(1, knobs), 1);
+    expect(client.ask(['RPUSH', '{a}', ...range(5).flatMap(() => ELEMENTS)])).toEqual([
+      ':2500\r\n',
+    ]);
+    expect(client.ask('COPY {a} {a}copy')).toEqual([':1\r\n']);
   });
 
   test('is taken whole if its values can move to the disk', () => {
@@ -187,6 +201,7 @@ test('a follower whose disk is full falls behind, stops no write, and catches up
   }
   expect(memoryAt(scenario, one)).toBeLessThan(2.5 * FULL_BYTES);
   expect(scenario.state(one).space.level).toBe('exhausted');
+  for (const id of [1, 2, 3]) expect(areWritesRefusedForSpace(scenario.state(id))).toBe(false);
   expect(atFull.ask('SET through follower', 'GET through')).toEqual([OK, '$8\r\nfollower\r\n']);
 
   scenario.powerCycle([one]);
@@ -216,6 +231,28 @@ test('groups with a home group together hold about maxmemory, however many write
   expect(usedBytes).toBeGreaterThan(0.95 * MIB);
   expect(usedBytes).toBeLessThan(1.1 * MIB);
   expect(refused(sets('home:', 10))).toEqual([]);
+  scenario.finish();
+});
+
+test('caches with a home group together evict down to about maxmemory', () => {
+  const named = {
+    ...DEFAULT_SETTINGS.named,
+    maxmemory: MIB,
+    maxmemoryPolicy: 'allkeys-lru',
+    spreadPrefixes: 'spread:',
+  } as const;
+  const { scenario, leader, connect } = startThree({ settings: { groupCount: 5, named } });
+  const client = connect(leader);
+  for (const batch of range(20)) {
+    const keys = range(50).map((n) => `${batch < 10 ? 'spread' : 'home'}:${batch}:${n}`);
+    expect(refused(client.ask(...keys.map((key) => ['SET', key, 'v'.repeat(2 * KIB)])))).toEqual(
+      [],
+    );
+  }
+  scenario.pass(1000);
+  const usedBytes = sumOf(scenario.state(leader).groups, ({ store }) => logicalBytes(store));
+  expect(usedBytes).toBeGreaterThan(0.8 * MIB);
+  expect(usedBytes).toBeLessThan(1.1 * MIB);
   scenario.finish();
 });
 

@@ -34,7 +34,7 @@ const KEPT: readonly number[] = [OPEN_SESSION, CLOSE_SESSION, SETTINGS, CLOCK];
 
 const AFTER_SKIP =
   'warning: later writes run without what is left out. If a node had applied them, those that ' +
-  'depend on its keys or on revisions may now have other results than their clients saw';
+  'depend on its keys, on revisions or on free room may now have other results than their clients saw';
 const AFTER_ETCD_SKIP =
   "warning: etcd's later revisions may be lower than they were, and a Txn that compares one then " +
   'takes its other branch. If a node had applied this entry, prefer --before-entry';

@@ -4,16 +4,15 @@ import { getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
 export interface RoomReport {
   /** The group's pinned bytes with which the sender's memory would be full. */
   readonly capacityBytes: number;
-  /** The sender's replicas share its room, and may together exceed it by `lentBytes`. */
-  readonly replicas: number;
-  readonly lentBytes: number;
+  /** What the group may add at once, if the sender's other groups grow too. */
+  readonly shareBytes: number;
   /** The margin of the sender's memory, from which the workers' reserve follows. */
   readonly marginBytes: number;
   /** What the sender's disk holds before it is short. */
   readonly diskBytes: number;
 }
 
-const FIELDS = ['capacityBytes', 'replicas', 'lentBytes', 'marginBytes', 'diskBytes'] as const;
+const FIELDS = ['capacityBytes', 'shareBytes', 'marginBytes', 'diskBytes'] as const;
 
 export function encodeRoom(report: RoomReport): Uint8Array {
   const bytes = new Uint8Array(8 * FIELDS.length);
@@ -25,6 +24,5 @@ export function decodeRoom(bytes: Uint8Array): RoomReport | null {
   if (bytes.length !== 8 * FIELDS.length || !FIELDS.every((_, at) => isSafeU64(bytes, 8 * at)))
     return null;
   const entries = FIELDS.map((field, at) => [field, getU64(bytes, 8 * at)]);
-  const report = Object.fromEntries(entries) as RoomReport;
-  return report.replicas === 0 ? null : report;
+  return Object.fromEntries(entries) as RoomReport;
 }

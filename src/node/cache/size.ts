@@ -9,6 +9,7 @@
  *    lie in one group, such as the home group, gets the room that the others do not use.
  * 4. While a member is short of memory, its groups shrink step by step, whatever the settings say.
  *    Only that member's next poll tells how much memory a step has freed.
+ * 5. With a home group, the shares of `maxmemory` add up to twice as much. Above it, all groups shrink in proportion.
  */
 import { SINCE } from '../../core/capabilities.ts';
 import { evictionOf } from '../../core/features/eviction/eviction.ts';
@@ -17,6 +18,7 @@ import type { Settings } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
+import { summedBytes, summedMaxmemory } from '../storage/room.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 import type { Evictor } from './state.ts';
 
@@ -52,7 +54,7 @@ export function cacheLimitBytes(node: CommonView, settings: Settings): number {
   return leftBytes / sharers;
 }
 
-/** The size to which a group that holds `storedBytes` must shrink for lack of memory (rule 4). */
+/** The size to which a group that holds `storedBytes` must shrink for lack of memory (rules 4 and 5). */
 export function pressedBytes(
   node: LogSpaceView,
   group: Group,
@@ -62,7 +64,10 @@ export function pressedBytes(
   const { memory } = node.space;
   if (memory.worstLevel === MEMORY.AMPLE || memoryLevelOf(node, group) === MEMORY.AMPLE) {
     evictor.pressure = null;
-    return Number.POSITIVE_INFINITY;
+    const limitBytes = node.routes.length > 1 ? summedMaxmemory(node) : 0;
+    return limitBytes === 0
+      ? Number.POSITIVE_INFINITY
+      : storedBytes * (limitBytes / Math.max(1, summedBytes(node)));
   }
   if (evictor.pressure === null || node.now >= evictor.pressure.until) {
     const step = Math.min(storedBytes, memory.fullBytes / node.groups.length) * STEP_SHARE;

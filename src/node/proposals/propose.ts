@@ -37,6 +37,9 @@ import { gatherWrites } from './gathering.ts';
 import { lacksRoom, markIfRecord, mayUseReserve } from './job-records.ts';
 import type { ProposalsView, ProposingView } from './view.ts';
 
+/** The room is measured again for a longer entry, because it counts that entry. */
+const UNCOUNTED_BYTES_MAX = 64 * 1024;
+
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function addToBatch(node: ProposingView, group: Group, request: RoutedRequest): void {
   const damaged = group.damageOf === null ? null : group.damageOf(request);
@@ -150,6 +153,8 @@ export function proposeGroup(node: ProposingView, group: Group): void {
 }
 
 function proposeWrites(node: ProposingView, group: Group): void {
+  if (node.groups.length > 1 && group.batch.writes.bodyBytes > UNCOUNTED_BYTES_MAX)
+    forgetRooms(node);
   const room = roomOf(node, group);
   const { bytes, rows } = group.batch.writes.take(room.encoded);
   // The next group's room must count this entry.

@@ -213,11 +213,13 @@ export function noteRefusedForward({ space, now }: LogSpaceView): void {
 }
 
 /** For reports: this node's disk is short of space, or it knows that writes fail because others are. */
-export function lacksDiskSpace(node: LogSpaceView): boolean {
-  const { space, now, groups } = node;
-  if (space.level !== 'ample' || now < space.refusedUntil) return true;
-  return groups.some((group) => isLeading(group) && isRefusedForSpace(node, group, OPERATION.PUT));
-}
+export const lacksDiskSpace = (node: LogSpaceView): boolean =>
+  node.space.level !== 'ample' || areWritesRefusedForSpace(node);
+
+/** A follower's own disk refuses no write. */
+export const areWritesRefusedForSpace = (node: LogSpaceView): boolean =>
+  node.now < node.space.refusedUntil ||
+  node.groups.some((group) => isLeading(group) && isRefusedForSpace(node, group, OPERATION.PUT));
 
 /** Commands that never grow the state. */
 export const FREEING: ReadonlySet<number> = new Set([

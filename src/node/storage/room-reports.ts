@@ -21,6 +21,7 @@ import type { Room } from './room.ts';
 import type { LogSpaceView, StorageView } from './view.ts';
 
 const REPORT_MS = 1000;
+const NO_LIMIT = { capacityBytes: Number.MAX_SAFE_INTEGER, shareBytes: Number.MAX_SAFE_INTEGER };
 
 interface HeardRoom extends RoomReport {
   readonly member: Member;
@@ -39,13 +40,20 @@ export class GroupRoom {
 const whole = (bytes: number): number =>
   Math.floor(Math.min(Math.max(0, bytes), Number.MAX_SAFE_INTEGER));
 
-export const ownRoom = (node: LogSpaceView, { store }: Group): RoomReport => ({
-  capacityBytes: whole(pinnedBytes(store) + spareMemoryBytes(node)),
-  replicas: Math.max(1, node.groups.length),
-  lentBytes: whole(lentBytesOf(node)),
-  marginBytes: whole(node.space.memory.marginBytes),
-  diskBytes: whole(spareDiskBytes(node)),
-});
+/** The groups get half of the room in equal parts, and half by their sizes, because a large one has more to copy. */
+export function ownRoom(node: LogSpaceView, { store }: Group): RoomReport {
+  const { capacityBytes, marginBytes } = node.space.memory;
+  const [pinned, spareBytes] = [pinnedBytes(store), spareMemoryBytes(node)];
+  const halfBytes = Math.max(0, spareBytes) / 2;
+  const groups = Math.max(1, node.groups.length);
+  const weight = (pinned + 1) / (Math.max(pinned, capacityBytes - spareBytes) + groups);
+  return {
+    capacityBytes: whole(pinned + spareBytes),
+    shareBytes: whole((halfBytes + lentBytesOf(node)) / groups + halfBytes * weight),
+    marginBytes: whole(marginBytes),
+    diskBytes: whole(spareDiskBytes(node)),
+  };
+}
 
 /** Call it after each poll of the memory and the disk. */
 export function reportRoom(node: StorageView): void {
@@ -56,8 +64,7 @@ export function reportRoom(node: StorageView): void {
     if (!hasCapability(store, SINCE.ceilings) || group.rebuild !== null || store.loading !== null)
       continue;
     const own = ownRoom(node, group);
-    const { isDiskFull } = node.space.memory;
-    const report = isDiskFull ? { ...own, capacityBytes: Number.MAX_SAFE_INTEGER } : own;
+    const report = node.space.memory.isDiskFull ? { ...own, ...NO_LIMIT } : own;
     const { sent } = room;
     const isFresh = sent?.term === term && node.now - sent.at < REPORT_MS;
     if (

@@ -10,11 +10,13 @@
  *    the entries in flight, and gives the same results when a start replays them.
  * 4. Above the ceilings lies the reserve of a queue's workers. A store that is already beyond a limit, such as one
  *    that was lowered, has its reserve from where it stands, so that its queues can drain.
- * 5. The groups of a node may grow at the same time, under different leaders. So each gets only a part of the room in memory.
- * 6. A home group may hold all of `maxmemory`, so the leaders also bound the sum of the groups.
+ * 5. The groups of a node may grow at the same time, under different leaders. So each gets only a part of the room in memory,
+ *    or what its entries in flight may need by their length, while the room holds those of all groups.
+ * 6. A home group may hold all of `maxmemory`, so the leaders also bound the sum of the groups. Caches evict instead.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
+import { sumOf } from '../../base/lists.ts';
 import type { LogIndex } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { type Ceiling, type Ceilings, encodeCeilings } from '../../core/ceilings.ts';
@@ -33,6 +35,7 @@ import type { RoomReport } from '../../core/repair/room-report.ts';
 import { CATALOG_GROUP, isRead, type Member, OPERATION, STATUS } from '../../core/types.ts';
 import { findGroup, hasSeveralGroups } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
+import type { Route } from '../route.ts';
 import {
   exceedsQuotaMax,
   FREEING,
@@ -46,6 +49,8 @@ import type { LogSpaceView, StorageView } from './view.ts';
 
 /** With several groups, the others use up a group's room, so it is valid only for this long. */
 const SHARED_VALID_MS = 10;
+/** A plain write pins at most about this multiple of its length. */
+const PINNED_PER_LOGGED = 4;
 /** Writes may take this share of a disk's reserve. So the disk becomes short, and its leader hands over, before they are refused. */
 const DISK_SLACK_SHARE = 1 / 4;
 const DISK_MARGIN_SHARE = 1 / 8;
@@ -58,10 +63,7 @@ export interface Room {
   /** Why the leader refuses the writes that may add data, and why it refuses all others too (rule 2). */
   readonly growthRefusal: ErrorCode | null;
   readonly writeRefusal: ErrorCode | null;
-  /** The bytes that cannot leave memory may grow by this much. It is negative beyond the limit, as the next two are. */
-  readonly memoryBytes: number;
-  /** The logical bytes may grow by this much, for all that the disks hold, and that rule 6 allows. */
-  readonly diskBytes: number;
+  /** Rule 6 lets the logical bytes grow by this much. It is negative beyond the limit. */
   readonly maxmemoryBytes: number;
   /** What the next entry carries, and its encoding. Both are null below feature level 9. */
   readonly ceilings: Ceilings | null;
@@ -108,7 +110,7 @@ function measureRoom(node: LogSpaceView, group: Group): Room {
   const memoryMarginBytes = Math.min(...members.map(({ marginBytes }) => marginBytes));
   // A cache may be full for a moment, until its leader has evicted.
   const evictedBytes = mayEvict(group) ? 2 * memoryMarginBytes : 0;
-  const memoryBytes = Math.min(...members.map((it) => shareOfMemory(it, pinned))) + evictedBytes;
+  const memoryBytes = memoryRoom(node, group, members) + evictedBytes;
   const diskBytes =
     growthRefusal === 'DISK_FULL' ? Number.NEGATIVE_INFINITY : diskRoom(node, group, heard);
   const maxmemoryBytes = maxmemoryRoom(node, group);
@@ -140,8 +142,6 @@ function measureRoom(node: LogSpaceView, group: Group): Room {
   return {
     growthRefusal,
     writeRefusal: isRefusedForSpace(node, group, OPERATION.DELETE) ? 'DISK_FULL' : null,
-    memoryBytes,
-    diskBytes,
     maxmemoryBytes,
     ceilings,
     encoded: ceilings === null ? null : encodeCeilings(ceilings),
@@ -162,11 +162,21 @@ const ceilingOf = (bytes: number, spareBytes: number, baseBytes = bytes): number
     Math.min(Math.max(bytes + spareBytes, Math.min(bytes, baseBytes)), Number.MAX_SAFE_INTEGER),
   );
 
-/** Rule 5, for a group that pins so many bytes at its leader. A member that lags has yet to store some of them. */
-function shareOfMemory({ capacityBytes, lentBytes, replicas }: RoomReport, pinned: number): number {
-  const spareBytes = capacityBytes - pinned;
-  return spareBytes <= 0 ? spareBytes : Math.min(spareBytes, (spareBytes + lentBytes) / replicas);
+/** Rule 5. It counts from the leader's size, because a member that lags has yet to store some of that. */
+function memoryRoom(node: LogSpaceView, group: Group, members: readonly RoomReport[]): number {
+  const spareBytes = Math.min(...members.map((it) => it.capacityBytes)) - pinnedBytes(group.store);
+  const shareBytes = Math.min(...members.map((it) => it.shareBytes));
+  if (spareBytes <= shareBytes) return spareBytes;
+  const needOf = (it: Group): number =>
+    PINNED_PER_LOGGED * (loggedAfter(it, it.store.appliedIndex) + it.batch.writes.bodyBytes);
+  const othersBytes = sumOf(node.groups, needOf) - needOf(group);
+  return Math.max(shareBytes, Math.min(needOf(group), spareBytes - othersBytes));
 }
+
+const loggedAfter = ({ raft: { log }, rebuild }: Group, index: number): number =>
+  rebuild === null && index < lastIndex(log)
+    ? bytesBetween(log, index as LogIndex, lastIndex(log))
+    : 0;
 
 /** What the leader's disk and those of a quorum hold. A member that has not reported counts as having room. */
 function diskRoom(
@@ -185,33 +195,40 @@ function diskRoom(
   return Math.max(0, ...sizes.filter(quorumHolds)) + slackBytes;
 }
 
-/** The `maxmemory` that bounds the sum of the groups, or 0 (rule 6). Caches evict down to their shares instead. */
+/** The `maxmemory` that bounds the sum of the groups, or 0 (rule 6). */
 export function summedMaxmemory(node: LogSpaceView): number {
   const settings =
     node.ring?.homeGroup == null ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
-  if (!settings || settings.featureLevel < SINCE.ceilings) return 0;
-  return settings.named.maxmemoryPolicy === 'noeviction' ? settings.named.maxmemory : 0;
+  return settings && settings.featureLevel >= SINCE.ceilings ? settings.named.maxmemory : 0;
 }
+
+/** A follower's replica may lag far behind what its leader has announced. */
+const countsReplica = ({ replica, heard }: Route): boolean =>
+  replica !== null && (heard === null || isLeading(replica));
+
+/** The logical bytes of all groups that hold keys. */
+export const summedBytes = ({ routes }: LogSpaceView): number =>
+  sumOf(routes.slice(CATALOG_GROUP + 1), (route) =>
+    countsReplica(route) ? logicalBytes(route.replica!.store) : (route.heard?.bytes ?? 0),
+  );
 
 /** What `maxmemory` leaves for the group, or without one for any. It never limits etcd's keys, a restore or an importer. */
 export function maxmemoryRoom(node: LogSpaceView, group: Group | null): number {
   const limitBytes = summedMaxmemory(node);
-  if (limitBytes === 0) return Number.POSITIVE_INFINITY;
+  const named = limitBytes === 0 ? null : findGroup(node, CATALOG_GROUP)!.store.settings!.named;
+  if (named?.maxmemoryPolicy !== 'noeviction') return Number.POSITIVE_INFINITY;
   if (group !== null && (group.id === CATALOG_GROUP || isClosed(group.store)))
     return Number.POSITIVE_INFINITY;
-  let [usedBytes, comingBytes] = [0, 0];
+  let comingBytes = 0;
   for (const route of node.routes.slice(CATALOG_GROUP + 1)) {
     const { replica, heard } = route;
-    // A follower's replica may lag far behind what its leader has announced.
-    const isOwn = replica !== null && (heard === null || isLeading(replica));
-    usedBytes += isOwn ? logicalBytes(replica.store) : (heard?.bytes ?? 0);
-    if (replica === null || replica === group || replica.rebuild !== null) continue;
-    const { log } = replica.raft;
-    const countedIndex = Math.max(replica.store.appliedIndex, isOwn ? 0 : heard!.commitIndex);
-    if (countedIndex < lastIndex(log))
-      comingBytes += bytesBetween(log, countedIndex as LogIndex, lastIndex(log));
+    if (replica === null || replica === group) continue;
+    const heardIndex = countsReplica(route) ? 0 : heard!.commitIndex;
+    comingBytes += loggedAfter(replica, Math.max(replica.store.appliedIndex, heardIndex));
   }
-  return limitBytes - usedBytes - Math.max(0, comingBytes - limitBytes * MAXMEMORY_SLACK_SHARE);
+  return (
+    limitBytes - summedBytes(node) - Math.max(0, comingBytes - limitBytes * MAXMEMORY_SLACK_SHARE)
+  );
 }
 
 /** How many margins of the reserve the workers have used, at the ceiling that they have exceeded most. */

@@ -8,7 +8,11 @@ import { FULL_BYTES } from '../../core/features/etcd/space.ts';
 import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
-import { exceedsQuotaMax, lacksDiskSpace } from '../../node/storage/disk-space.ts';
+import {
+  areWritesRefusedForSpace,
+  exceedsQuotaMax,
+  lacksDiskSpace,
+} from '../../node/storage/disk-space.ts';
 import { lacksMemory, MEMORY } from '../../node/storage/memory-room.ts';
 import { lacksQuota, remembersRefusal } from '../../node/storage/quota-alarm.ts';
 import { maxmemoryRoom } from '../../node/storage/room.ts';
@@ -38,6 +42,12 @@ export function refusalsOf(node: LogSpaceView, span: 'now' | 'recent' = 'now'): 
     (it) => it ?? [],
   );
 }
+
+/** The reasons for which writes fail. A minority's full disks are only a warning. */
+export const refusalReasons = (node: LogSpaceView, span: 'now' | 'recent' = 'now') =>
+  refusalsOf(node, span)
+    .map(({ reason }) => reason)
+    .filter((reason) => reason !== 'disk' || areWritesRefusedForSpace(node));
 
 function quotaRefusal(node: LogSpaceView, span: 'now' | 'recent'): Refusal | null {
   const isFull = (group: Group): boolean =>

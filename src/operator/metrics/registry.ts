@@ -30,7 +30,7 @@ import type { PeerLink } from '../../runtime/peers/link.ts';
 import type { MetricFacts } from '../facts.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { checksOf, isReady } from '../health/health.ts';
-import { REFUSAL_REASONS, refusalsOf } from '../health/refusals.ts';
+import { REFUSAL_REASONS, refusalReasons } from '../health/refusals.ts';
 import type { Sources } from '../host.ts';
 import { memoryByPurpose } from '../status/memory-purposes.ts';
 import { registerEtcdMetrics } from './etcd-metrics.ts';
@@ -317,7 +317,7 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     'apex_writes_refused',
     'Whether this node refuses writes for this reason: quota, disk, memory, restoring, following or sealed.',
     () => {
-      const reasons = refusalsOf(node, 'recent').map(({ reason }) => reason);
+      const reasons = refusalReasons(node, 'recent');
       return each('reason', REFUSAL_REASONS, (reason) => reasons.includes(reason));
     },
   );

@@ -4,6 +4,7 @@ import { dataTypeNamed } from '../core/apply/data-types.ts';
 import { CELL_OVERHEAD_BYTES, TYPE } from '../core/commands/collection.ts';
 import { nameOfType } from '../core/commands/value-types.ts';
 import { CHANGE, ChangeLane } from '../core/engine/change-lane.ts';
+import { isLost } from '../core/engine/cold/damage.ts';
 import { countOfTyped, quotaOfTyped, TYPED } from '../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { recordAt, recordsOf } from '../core/engine/stored-records.ts';
@@ -18,6 +19,7 @@ import { loadFull, type Replica, replay } from './replica.ts';
 import { continuedRunsOf, groupsOf, logsIn, stateIn } from './timeline.ts';
 
 export interface KeyState {
+  /** It is `lost` if the source had no good copy of the value. */
   readonly type: string;
   readonly revision: number;
   /** A string's value, the number of a collection's elements, or the bytes of a value of a whole type. */
@@ -150,7 +152,7 @@ const tableIn = ({ tables }: StoreState, database: number | null) =>
   tables.find((each) => each.database === database);
 
 function recordOf(state: StoreState, database: number | null, key: Uint8Array): RecordView | null {
-  return database === null ? null : recordAt(state, database, key);
+  return database === null ? null : recordAt(state, database, key, HEAD_ONLY);
 }
 
 function sizeOfTyped(bytes: Uint8Array, at: number): number {
@@ -169,14 +171,16 @@ function stateOf(
 ): KeyState | null {
   const record = recordOf(state, database, key);
   if (record === null) return null;
-  const { bytes, valueAt, valueBytes, isTyped, revision } = record;
+  const head = { revision: record.revision, expiresAt: expiryOf(state, record) };
+  if (isLost(record)) return { type: 'lost', ...head, value: record.valueBytes, isLeased: false };
+  if (record.isCold) state.slab.cold.borrow(record);
+  const { bytes, valueAt, valueBytes, isTyped } = record;
   return {
     type: nameOfType(isTyped ? bytes[valueAt]! : TYPE.STRING),
-    revision,
+    ...head,
     value: isTyped
       ? sizeOfTyped(bytes, valueAt)
       : Buffer.from(bytes.subarray(valueAt, valueAt + valueBytes)),
-    expiresAt: expiryOf(state, record),
     isLeased: leasedAmong(state, others)(record),
   };
 }

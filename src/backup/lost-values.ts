@@ -2,13 +2,17 @@
 import { randomUUID } from 'node:crypto';
 import { attempt } from '../base/attempt.ts';
 import { TYPE, viewOf } from '../core/commands/collection.ts';
-import { findOwners, valueText, walkRecords } from '../core/engine/cold/damage.ts';
-import { LOST_FILE } from '../core/engine/cold/file-format.ts';
+import {
+  findOwners,
+  isLost,
+  OF_INDEX,
+  valueText,
+  walkRecords,
+} from '../core/engine/cold/damage.ts';
 import { idOfRecord, type KeyName, type ValueId } from '../core/engine/cold/value-id.ts';
 import { hasGarbage } from '../core/engine/collections/garbage.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { recordAt } from '../core/engine/stored-records.ts';
-import { fileOfStub } from '../core/engine/table/record.ts';
 import { PAGES } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
@@ -32,7 +36,7 @@ function lostIn(state: StoreState): Lost[] {
     state,
     ({ coldBytes }) => coldBytes > 0,
     (record, database) => {
-      if (record.isCold && fileOfStub(record) === LOST_FILE) ids.push(idOfRecord(record, database));
+      if (isLost(record)) ids.push(idOfRecord(record, database));
       return false;
     },
   );
@@ -41,7 +45,7 @@ function lostIn(state: StoreState): Lost[] {
   const blobs = ids.filter((id) => id.database === PAGES);
   if (blobs.length > 0)
     Array.from(findOwners(state, blobs, (id, owner) => lost.push({ id, owner })));
-  return lost;
+  return lost.filter(({ owner }) => owner !== OF_INDEX);
 }
 
 /** A run may load a group several times, and names each value once. */
@@ -69,7 +73,10 @@ export function nameLost(state: StoreState, progress: Progress, wants: KeyFilter
 export function leaveOutLost(replica: Replica): Replica {
   const { state } = replica;
   if (state.slab.cold.lost === 0) return replica;
-  for (const { id, owner } of lostIn(state)) {
+  const lost = lostIn(state);
+  // The removal of a document would need the lost parts of its index.
+  if (lost.length < state.slab.cold.lost) state.hooks.derived?.discard();
+  for (const { id, owner } of lost) {
     for (const words of id.database === PAGES ? removalsOf(state, owner) : [])
       applyOwn(replica, words, owner.database);
   }

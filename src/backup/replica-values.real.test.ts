@@ -22,14 +22,16 @@ import { until } from '../runtime/testing/cluster.ts';
 import { accountOf } from '../transfer/account.ts';
 import { opener } from './contents.ts';
 import { takeFull } from './full.ts';
+import { historyOf, type KeyEvent } from './history.ts';
 import { Replica, replicaAt } from './replica.ts';
 import { SCRATCH } from './replica-values.ts';
 import { nextEntry } from './restore/settling.ts';
 import { editsOf, imageOf } from './standby/edits.ts';
+import { cutOverFrom } from './standby/switch-over.ts';
 import { recover as recoverFrom } from './survivors.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
-import { numbers, start } from './testing/standby-stage.ts';
-import { type Plan, planLatest } from './timeline.ts';
+import { numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
+import { type Plan, planAt, planLatest } from './timeline.ts';
 import { verifyArchive } from './verify.ts';
 
 const KEYS = 120;
@@ -294,4 +296,87 @@ test('a backup of a sole node names its lost values, and a restore and an export
   );
   for (const name of SEVENTHS) expect(text).toContain(`${name} in database 0 is lost`);
   expect([status, readFileSync(file).includes('string8')]).toEqual([1, true]);
+});
+
+/** Loses the seventh values of a node with `coldNode`'s data. */
+async function loseSevenths(node: LoneNode): Promise<void> {
+  await until(() => storeOf(node).slab.cold.stubs === ALL_COLD);
+  damageSevenths(node);
+  for (const read of ['GET string7', 'HGETALL hash7', 'LINDEX list 7', 'XRANGE stream - +'])
+    await expect(node.run(read)).rejects.toThrow('VALUE_DAMAGED');
+  await until(() => storeOf(node).slab.cold.lost === SEVENTHS.length);
+}
+
+test.each(['before', 'after'])(
+  'a standby that begins %s a loss goes on, and its switch-over needs the flag for gaps',
+  async (when) => {
+    const { source, target, sides, progress, follow, caughtUp, miss, ended } = await start(
+      await coldNode(),
+      1,
+    );
+    if (when === 'before') await follow();
+    await loseSevenths(source);
+    if (when === 'after') await follow();
+    await source.run('LPUSH list first', 'LSET list 9 changed', 'XADD stream * job last');
+    await miss(() => source.run('SET later 1'));
+    await follow();
+    await source.run('LSET list 10 again');
+    await caughtUp();
+    for (const name of SEVENTHS) expect(progress.lines.join()).toContain(name);
+    // A standby keeps its good copies, unless it has had to write their keys again.
+    const around = ['LRANGE list 8 9', 'XLEN stream', 'EXISTS string7 hash7 later'];
+    expect(await target.client.callAll(around.map((it) => it.split(' ')))).toEqual([
+      ['changed', 'again'],
+      ...(when === 'before' ? [KEYS + 1, 3] : [KEYS, 1]),
+    ]);
+    await expect(cutOverFrom(sides, new Transcript(), TIMEOUT_MS)).rejects.toThrow(/keys \(4\)/);
+    const accepting = new Transcript();
+    accountOf(accepting).allow(['keys']);
+    await cutOverFrom(sides, accepting, TIMEOUT_MS);
+    await ended().catch((error) => expect(`${error}`).toContain('keys (4)'));
+    expect(await target.run('SET open 1')).toBe('OK');
+  },
+);
+
+test('an archive restores a value from before its loss, and shows the loss in its history', async () => {
+  const [node, place] = [await coldNode(), new MemoryPlace()];
+  const [whole, expected] = [await contentOf(node), await contentWithoutSevenths(node)];
+  const follower = await node.follow(place);
+  await node.run('SET before 1');
+  const time = storeOf(node).logTime;
+  await loseSevenths(node);
+  await follower.stop();
+  await node.backUp(place);
+  const archive = await archiveIn(place);
+  expect(await restored(planLatest(archive))).toEqual(expected);
+  expect(await restored(planAt(archive, time, null))).toEqual(whole);
+  const types: unknown[] = [];
+  const report = ({ state }: KeyEvent) => types.push(state?.type);
+  const question = { key: Buffer.from('string7'), database: 0, since: 0, until: Infinity, report };
+  await historyOf((await node.backUp()).archive, { ...question, progress: new Transcript() });
+  expect(types).toEqual(['lost']);
+});
+
+test('a sole node builds its indexes again if a part of them is damaged', async () => {
+  const node = await LoneNode.boot({}, { storeMemoryBytesMax: 1, trailingEntries: 0 });
+  const words = numbers(80)
+    .map((n) => `word${n}x`)
+    .join(' ');
+  await node.run('FT.CREATE idx SCHEMA t TEXT');
+  await node.client.callAll(numbers(KEYS).map((n) => ['HSET', `document${n}`, 't', words]));
+  await until(() => storeOf(node).slab.cold.stubs >= 2 * KEYS);
+  const { state } = node.members[0]!.daemon.node;
+  for (const name of readdirSync(node.path).filter((it) => it.endsWith('.values'))) {
+    const bytes = readFileSync(join(node.path, name));
+    // The key comes before its hash's value, and the index has it again with the document's words.
+    for (const { index: at } of bytes.toString('latin1').matchAll(/document77/g))
+      if (!bytes.subarray(at, at + 60).includes('word0x word1x')) bytes[at] = 0x21;
+    writeFileSync(join(node.path, name), bytes, { flag: 'r+' });
+  }
+  const search = () => node.run('FT.SEARCH idx word7x NOCONTENT LIMIT 0 200').catch(String);
+  await search();
+  await until(() => state.values.damageFindings > 0 && storeOf(node).slab.cold.damaged.size === 0);
+  expect(await node.run('DEL document77')).toBe(1);
+  const count = async () => ((await search()) as Map<string, unknown>).get('total_results');
+  await vi.waitFor(async () => expect(await count()).toBe(KEYS - 1), TIMEOUT_MS);
 });

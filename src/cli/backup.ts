@@ -340,7 +340,7 @@ function changeText({ time, event, state }: KeyEvent): string {
   const { type, value, expiresAt, isLeased } = state;
   const shown =
     typeof value === 'number'
-      ? countText(value, wholeTypeNamed(type) === null ? 'element' : 'byte')
+      ? countText(value, wholeTypeNamed(type) === null && type !== 'lost' ? 'element' : 'byte')
       : printable(value.subarray(0, SHOWN_BYTES_MAX)) +
         (value.length > SHOWN_BYTES_MAX ? `… (${value.length} bytes)` : '');
   const expiry = expiresAt === null ? [] : [`expires ${expiryText(expiresAt)}`];

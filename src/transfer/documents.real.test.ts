@@ -87,7 +87,7 @@ test('a backup restores them, as a whole and by a pattern', async () => {
 
 test('a standby follows a document as it grows and shrinks', () => {
   const [source, target] = [Replica.formed(), Replica.formed()];
-  const keys = new MirroredKeys(source.state, 0, keyRing(1), { onStray() {}, onTooLong() {} });
+  const keys = new MirroredKeys(source.state, 0, keyRing(1), { onStray() {}, onLeftOut() {} });
   const large = `JSON.SET k $.s "${'x'.repeat(9000)}"`;
   for (const change of ['JSON.SET k $ {}', large, 'JSON.SET k $.n 1', 'JSON.DEL k $.s']) {
     reply(source, change);

@@ -183,17 +183,16 @@ export class Filler {
   }
 }
 
-export function* commandsOf({
-  key,
-  value,
-  expiresAt,
-}: Pick<Item, 'key' | 'value' | 'expiresAt'>): Generator<Words> {
+export function* commandsOf(
+  { key, value, expiresAt }: Pick<Item, 'key' | 'value' | 'expiresAt'>,
+  skipsLost = false,
+): Generator<Words> {
   if (value instanceof Uint8Array) {
     yield expiresAt === null ? ['SET', key, value] : ['SET', key, value, 'PXAT', expiresAt];
     return;
   }
   const commands = new CollectionCommands();
-  for (const part of partsOf(value)) {
+  for (const part of partsOf(value, undefined, skipsLost)) {
     for (const words of commands.of(part)) yield words.map((word) => word ?? key);
   }
   for (const words of commands.last()) yield words.map((word) => word ?? key);

@@ -1,5 +1,6 @@
 /** A collection of a replica, as the parts that src/transfer writes to a cluster. */
 
+import { attempt } from '../../base/attempt.ts';
 import { formatDouble } from '../../base/double.ts';
 import { I64_MAX } from '../../base/text.ts';
 import { dataTypeNamed } from '../../core/apply/data-types.ts';
@@ -27,11 +28,19 @@ import type { Item } from '../contents.ts';
 const PAGE_CELLS = 500;
 const PAGE_BYTES = 128 * 1024;
 
+const isLostCell = (cells: Cells): boolean =>
+  attempt(() => [cells.key.source, cells.value.source]) === null;
+
 /** `read` gives what is wanted of the current cell. A large cell has a page of its own. */
-function* pagesOf<Cell>(cells: Cells, read: (cells: Cells) => Cell): Generator<Cell[]> {
+function* pagesOf<Cell>(
+  cells: Cells,
+  read: (cells: Cells) => Cell,
+  skipsLost = false,
+): Generator<Cell[]> {
   let page: Cell[] = [];
   let bytes = 0;
   for (let has = cells.seek(0); has; has = cells.next()) {
+    if (skipsLost && isLostCell(cells)) continue;
     const size = cells.key.bytes + cells.value.bytes;
     if (page.length === PAGE_CELLS || (page.length > 0 && bytes + size > PAGE_BYTES)) {
       yield page;
@@ -58,8 +67,9 @@ const ELEMENTS: Readonly<Record<number, Elements>> = {
 export function* partsOf(
   collection: Collection,
   now = Number.NEGATIVE_INFINITY,
+  skipsLost = false,
 ): Generator<Exclude<Part, { type: 'string' }>> {
-  if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection);
+  if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection, skipsLost);
   const added = dataTypeNamed(collection.type.name);
   if (added?.form === 'whole')
     return yield { type: added.shape.name, value: added.bytesOf(collection) };
@@ -67,9 +77,10 @@ export function* partsOf(
     for (const chunk of added.chunksOf(collection)) yield { type: added.shape.name, chunk };
     return;
   }
-  if (collection.expiring !== null) return yield* expiringParts(collection, now);
+  if (collection.expiring !== null) return yield* expiringParts(collection, now, skipsLost);
   const [type, read] = ELEMENTS[collection.type.code]!;
-  for (const page of pagesOf(collection.cells, read)) yield { type, elements: page.flat() };
+  for (const page of pagesOf(collection.cells, read, skipsLost))
+    yield { type, elements: page.flat() };
 }
 
 /** The digest that a cluster's copy of the key has at `now`. */
@@ -81,12 +92,16 @@ export function digestOfItem({ value, expiresAt }: Item, now: number): Digest {
     : { type: value.type.name, value: digestOf(partsOf(value, now)), expiry };
 }
 
-function* expiringParts({ cells, expiring }: Collection, now: number): Generator<HashPart> {
+function* expiringParts(
+  { cells, expiring }: Collection,
+  now: number,
+  skipsLost: boolean,
+): Generator<HashPart> {
   const read = ({ key, value }: Cells) => ({
     pair: [viewOf(key), viewOf(value)],
     ms: expiring!.expiresAt(key),
   });
-  for (const all of pagesOf(cells, read)) {
+  for (const all of pagesOf(cells, read, skipsLost)) {
     const page = all.filter(({ ms }) => ms === null || ms > now);
     const elements = page.flatMap(({ pair }) => pair);
     yield { type: 'hash', elements, expiresAt: page.map(({ ms }) => ms) };
@@ -122,7 +137,7 @@ function idempotenceOf(stream: Collection) {
   return producers.isUsed ? { idempotence: { ...producers.settings, messages } } : {};
 }
 
-function* streamParts(stream: Collection): Generator<StreamPart> {
+function* streamParts(stream: Collection, skipsLost: boolean): Generator<StreamPart> {
   const left: Pending[] = [];
   const groups = groupsIn(stream).map((group) => readGroup(group, left));
   left.sort((a, b) => Number(b.number - a.number));
@@ -132,7 +147,7 @@ function* streamParts(stream: Collection): Generator<StreamPart> {
     const number = idIn(key);
     return { number, id: formatId(number), fields: wordsOfEntry(value) };
   };
-  for (const entries of pagesOf(stream.cells, read)) {
+  for (const entries of pagesOf(stream.cells, read, skipsLost)) {
     const last = entries.at(-1)!.number;
     const pending = left.splice(left.findLastIndex(({ number }) => number > last) + 1);
     yield { type: 'stream', head: null, entries, pending };

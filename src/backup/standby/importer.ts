@@ -308,7 +308,7 @@ export class ClusterImporter {
       const effect = 'Such keys only get its remaining time. Give them a common tag';
       this.#note('stray', `${printable(key)} lies in another group than its lease. ${effect}`);
     },
-    onTooLong: (text) => this.#note(text, text),
+    onLeftOut: (text) => this.#note(text, text),
   };
 
   async #resume(mirrors: readonly Mirror[], verdicts: Verdicts): Promise<void> {

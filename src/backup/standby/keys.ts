@@ -5,18 +5,20 @@
  * that it yields must reach the target, unless the target already has its effect.
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { type Collection, viewOf } from '../../core/commands/collection.ts';
+import { viewOf } from '../../core/commands/collection.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
+import { isLoss, isLost, valueText } from '../../core/engine/cold/damage.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordAt } from '../../core/engine/stored-records.ts';
-import { isLease, type RecordView } from '../../core/engine/table/record.ts';
+import { HEAD_ONLY, isLease, type RecordView } from '../../core/engine/table/record.ts';
 import { POSITION_BYTES_MAX } from '../../core/features/follow/phases.ts';
 import type { Gap } from '../../core/features/gap.ts';
 import type { Write } from '../../core/features/holding.ts';
 import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/features/leases/leases.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import { KEY_BYTES_MAX } from '../../core/types.ts';
+import { KEY_BYTES_MAX, PAGES } from '../../core/types.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
 import { expiryOf, opener } from '../contents.ts';
 import { fitsRequest, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
@@ -28,6 +30,18 @@ const LEASE_MS_MAX = 2 ** 40;
 
 const keyOf = ({ bytes, keyAt, keyBytes }: RecordView): Uint8Array =>
   bytes.subarray(keyAt, keyAt + keyBytes);
+
+/** Yields the commands for a key. If they meet a lost value, it removes what they have written, and returns false. */
+function* untilLoss(key: Uint8Array, commands: Iterable<Words>): Generator<Words, boolean> {
+  try {
+    yield* commands;
+    return true;
+  } catch (error) {
+    if (!isLoss(error)) throw error;
+    yield ['DEL', key];
+    return false;
+  }
+}
 
 /** What the target has of one database, although the replica lacks it or has changed it. */
 export interface Leftovers {
@@ -41,18 +55,22 @@ export interface Leftovers {
 export interface KeyNotes {
   /** The target keeps this attached key in another group than its lease. */
   readonly onStray: (key: Uint8Array) => void;
-  /** A key or an element is left out, because it is above a limit. The text names it. */
-  readonly onTooLong: (text: string) => void;
+  /** A key or an element is left out, because it is above a limit or lost. The text names it. */
+  readonly onLeftOut: (text: string) => void;
 }
 
 /** Every user who may read a status gets these texts, so they name no key. */
 export function gapsOf(databases: readonly MirroredKeys[]): Gap[] {
-  const gaps = (part: Gap['part'], kind: 'oversized' | 'strays', text: string): Gap[] => {
+  const gaps = (part: Gap['part'], kind: 'lacking' | 'strays', text: string): Gap[] => {
     const count = databases.reduce((sum, keys) => sum + keys[kind].size, 0);
     return count === 0 ? [] : [{ part, count, text: `${text}. The importer's log names one` }];
   };
   return [
-    ...gaps('keys', 'oversized', 'the standby lacks keys or elements that are above a limit'),
+    ...gaps(
+      'keys',
+      'lacking',
+      'the standby lacks keys or elements that are above a limit, or that the source has lost',
+    ),
     ...gaps(
       'leased keys',
       'strays',
@@ -72,7 +90,7 @@ export class MirroredKeys {
   readonly #attached = new Map<string, string[]>();
   readonly #holders = new Map<string, string>();
   /** The keys that the target lacks, or has only in part. */
-  readonly oversized = new Set<string>();
+  readonly lacking = new Set<string>();
   /** The keys that the target has in another group than their lease. */
   readonly strays = new Set<string>();
   #opener: { readonly clockOffset: number; readonly open: ReturnType<typeof opener> } | null = null;
@@ -98,7 +116,7 @@ export class MirroredKeys {
   /** Yields the writes that remove the keys and leases which only the target has. */
   *removeLeftovers({ gone, leases }: Leftovers): Generator<Write> {
     for (const name of leases) {
-      const record = recordAt(this.#state, this.#database, latin1Bytes(name));
+      const record = this.#headOf(latin1Bytes(name));
       if (record === null || !isLease(record)) yield* this.#release(name);
     }
     for (const key of gone) yield* this.#to(key, [['DEL', key]]);
@@ -126,20 +144,24 @@ export class MirroredKeys {
   /** Remembers records that the target already has, without writing them. */
   adopt(records: Iterable<RecordView>): void {
     for (const record of records) {
-      if (!record.isTyped && record.keyBytes <= KEY_BYTES_MAX) continue;
+      if (!record.isTyped && record.keyBytes <= KEY_BYTES_MAX && !isLost(record)) continue;
       const key = keyOf(record);
       if (isTooLong(key)) this.#leaveOut(key, longKeyText(key, this.#database));
       else if (isLease(record)) this.#hold(key, record);
-      else this.#adoptCollection(key, this.#open(record));
+      else this.#adoptValue(key, record);
     }
   }
 
-  #adoptCollection(key: Uint8Array, value: Collection): void {
-    const image = imageOf(value);
-    if (image !== null) this.#images.set(latin1(key), image);
-    // Only its commands tell whether a collection of this size has lost an element.
-    if (value.bytes > PAIR_BYTES_MAX)
-      for (const _ of this.#to(key, commandsOf({ key, value, expiresAt: null })));
+  #adoptValue(key: Uint8Array, record: RecordView): void {
+    // Only its commands tell whether a collection lacks an element that is lost or too large.
+    if (this.#state.slab.cold.lost === 0) {
+      const value = this.#open(record);
+      const image = imageOf(value);
+      if (image !== null) this.#images.set(latin1(key), image);
+      if (value.bytes <= PAIR_BYTES_MAX) return;
+    }
+    this.#images.delete(latin1(key));
+    for (const _ of this.#to(key, this.#commandsOf(key, record, true)));
   }
 
   /**
@@ -158,27 +180,47 @@ export class MirroredKeys {
     }
     for (const name of names) {
       const key = latin1Bytes(name);
-      const record = recordAt(this.#state, this.#database, key);
+      const record = this.#headOf(key);
       if (record !== null && !isLease(record)) {
         yield* this.#to(key, this.#commandsOf(key, record, false));
         continue;
       }
       this.#images.delete(name);
-      this.oversized.delete(name);
+      this.lacking.delete(name);
       yield* this.#to(key, [['DEL', key]]);
       if (record !== null) leases.add(name);
     }
     for (const name of leases) yield* this.#grant(latin1Bytes(name));
   }
 
+  /**
+   * If the source has lost the whole value, the target keeps what it has, which may be the last copy. A
+   * collection is written without its lost elements, and is removed if its type cannot do without them.
+   */
   *#commandsOf(key: Uint8Array, record: RecordView, isNew: boolean): Generator<Words> {
-    const { bytes, valueAt, valueBytes, isTyped } = record;
     const ownTime = expiryOf(this.#state, record);
     // Time 0 would be past even in a group that follows.
     const expiresAt = ownTime === null ? null : Math.max(1, ownTime);
-    if (!isTyped) {
+    const isWhole = isLost(record);
+    if (!isWhole && (yield* untilLoss(key, this.#changesOf(key, record, isNew, expiresAt)))) return;
+    this.#images.delete(latin1(key));
+    const owner = { database: this.#database, key };
+    const what = valueText(isWhole ? owner : { database: PAGES }, owner);
+    this.#leaveOut(key, `the source has lost ${escapeControls(what)}`);
+    if (!isWhole)
+      yield* untilLoss(key, commandsOf({ key, value: this.#open(record), expiresAt }, true));
+  }
+
+  *#changesOf(
+    key: Uint8Array,
+    record: RecordView,
+    isNew: boolean,
+    expiresAt: number | null,
+  ): Generator<Words> {
+    if (!record.isTyped) {
+      const { bytes, valueAt, valueBytes } = this.#withValue(record);
       if (!isNew) this.#images.delete(latin1(key));
-      if (this.oversized.size > 0) this.oversized.delete(latin1(key));
+      if (this.lacking.size > 0) this.lacking.delete(latin1(key));
       const value = bytes.subarray(valueAt, valueAt + valueBytes);
       return yield* commandsOf({ key, value, expiresAt });
     }
@@ -189,7 +231,7 @@ export class MirroredKeys {
     else this.#images.set(name, after);
     // A key that has lost an element is written again, which shows whether it still has that.
     const edits =
-      !this.oversized.delete(name) && before && after && editsOf(key, value, before, after);
+      !this.lacking.delete(name) && before && after && editsOf(key, value, before, after);
     if (edits) {
       yield* edits;
       yield expiresAt === null ? ['PERSIST', key] : ['PEXPIREAT', key, expiresAt];
@@ -215,7 +257,7 @@ export class MirroredKeys {
   /** The remaining time starts again in the target. So the lease ends no earlier, whatever the clocks. */
   *#grant(key: Uint8Array): Generator<Write> {
     const state = this.#state;
-    const record = recordAt(state, this.#database, key);
+    const record = this.#headOf(key);
     if (record === null || !isLease(record)) return;
     const lease = this.#open(record);
     const leftMs = state.leaseClock.deadlineOf(record) - state.logTime;
@@ -231,7 +273,7 @@ export class MirroredKeys {
       ...(near.length > 0 ? [['LEASE', 'ATTACH', key, token, near.length, ...near]] : []),
     ]);
     for (const stray of keys.filter((attached) => this.#groupOf(attached) !== group)) {
-      const ownTime = recordAt(state, this.#database, stray)!.deadline - state.logTime;
+      const ownTime = this.#headOf(stray)!.deadline - state.logTime;
       yield* this.#to(stray, [['PEXPIRE', stray, Math.max(1, Math.min(ms, ownTime))]]);
     }
   }
@@ -242,7 +284,7 @@ export class MirroredKeys {
     const keys: Uint8Array[] = [];
     for (let has = cells.seek(0); has; has = cells.next()) {
       const key = viewOf(cells.key);
-      const found = recordAt(this.#state, this.#database, key);
+      const found = this.#headOf(key);
       if (found?.revision === revisionIn(cells.value) && !isLease(found)) keys.push(key);
     }
     const names = keys.map((key) => latin1(key));
@@ -257,7 +299,7 @@ export class MirroredKeys {
 
   *#to(key: Uint8Array, commands: Iterable<Words>): Generator<Write> {
     if (isTooLong(key)) {
-      const isInSource = recordAt(this.#state, this.#database, key) !== null;
+      const isInSource = this.#headOf(key) !== null;
       if (isInSource) this.#leaveOut(key, longKeyText(key, this.#database));
       return;
     }
@@ -269,8 +311,19 @@ export class MirroredKeys {
   }
 
   #leaveOut(key: Uint8Array, text: string): void {
-    this.oversized.add(latin1(key));
-    this.#notes.onTooLong(text);
+    this.lacking.add(latin1(key));
+    this.#notes.onLeftOut(text);
+  }
+
+  #headOf(key: Uint8Array): RecordView | null {
+    return recordAt(this.#state, this.#database, key, HEAD_ONLY);
+  }
+
+  #withValue(head: RecordView): RecordView {
+    if (!head.isCold) return head;
+    const record = { ...head };
+    this.#state.slab.cold.borrow(record);
+    return record;
   }
 
   #groupOf(key: Uint8Array): number {
@@ -283,6 +336,6 @@ export class MirroredKeys {
     if (this.#opener?.clockOffset !== clockOffset) {
       this.#opener = { clockOffset, open: opener(this.#state, 0) };
     }
-    return this.#opener.open(record);
+    return this.#opener.open(this.#withValue(record));
   }
 }

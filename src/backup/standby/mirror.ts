@@ -18,6 +18,7 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { CHANGE, ChangeLane } from '../../core/engine/change-lane.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordsOf } from '../../core/engine/stored-records.ts';
+import { HEAD_ONLY } from '../../core/engine/table/record.ts';
 import { etcdOf } from '../../core/features/etcd/share.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { type Holding, type Mirrored, toAll, type Write } from '../../core/features/holding.ts';
@@ -387,7 +388,7 @@ export class Mirror {
     for (const [database, keys] of this.#keys.entries()) {
       if (step.kind !== 'round') {
         const table = this.#state.tables.find((it) => it.database === database);
-        const records = table ? recordsOf(table) : [];
+        const records = table ? recordsOf(table, HEAD_ONLY) : [];
         if (step.kind === 'catch-up')
           yield* keys.catchUp(records, step.since, step.leftovers[database]!);
         else if (step.kind === 'copy') yield* keys.copy(records);

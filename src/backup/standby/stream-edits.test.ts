@@ -32,7 +32,7 @@ const STREAMS: Record<string, Words[]> = {
 
 test.each(Object.keys(STREAMS))('a large stream with %s is followed', (name) => {
   const [source, target] = [Replica.formed({}), Replica.formed({})];
-  const keys = new MirroredKeys(source.state, 0, keyRing(1), { onStray() {}, onTooLong() {} });
+  const keys = new MirroredKeys(source.state, 0, keyRing(1), { onStray() {}, onLeftOut() {} });
   for (const change of [STREAMS[name]!, ['XADD k 0-601 f f']]) {
     reply(source, ...change);
     const commands = Array.from(keys.update(new Set('k')), ([, , words]) =>
@@ -50,7 +50,7 @@ test.each([3, 600])(
       Replica.formed({ featureLevel: 6 }),
       Replica.formed({ featureLevel: 6 }),
     ];
-    const keys = new MirroredKeys(source.state, 0, keyRing(1), { onStray() {}, onTooLong() {} });
+    const keys = new MirroredKeys(source.state, 0, keyRing(1), { onStray() {}, onLeftOut() {} });
     const changes = [
       [...IDS.slice(0, count).map((id) => `XADD k 0-${id} f f`), 'XGROUP CREATE k g 0'],
       ['XNACK k g FATAL IDS 3 0-3 0-1 0-2 FORCE', 'XCFGSET k IDMP-MAXSIZE 2'],

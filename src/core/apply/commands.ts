@@ -260,9 +260,11 @@ function setClockOffset(state: StoreState, bytes: Uint8Array, view: CommandView)
 }
 
 function lose(state: StoreState, operand: Uint8Array): number {
-  const id = hasCapability(state, SINCE.valueRepair) ? decodeValueId(operand) : null;
-  if (id === null || valueIdBytes(id) !== operand.length) return STATUS.MALFORMED;
-  loseValue(state, id);
+  const id = decodeValueId(operand);
+  const bytes = id === null ? 0 : valueIdBytes(id);
+  if (!hasCapability(state, SINCE.valueRepair) || bytes !== operand.length) return STATUS.MALFORMED;
+  if (id === null) state.hooks.derived?.discard();
+  else loseValue(state, id);
   return STATUS.OK;
 }
 

@@ -37,8 +37,11 @@ export class Budget {
   exempt(work: () => void): void {
     const { spent, limit } = this;
     this.limit = Number.POSITIVE_INFINITY;
-    work();
-    this.limit = limit;
-    this.spent = spent;
+    try {
+      work();
+    } finally {
+      this.limit = limit;
+      this.spent = spent;
+    }
   }
 }

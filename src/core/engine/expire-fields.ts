@@ -9,7 +9,7 @@ import { awaitValue } from './cold/damage.ts';
 import { FIELDS_EXPIRED } from './key-events.ts';
 import type { StoreState } from './state.ts';
 import { HEAD_ONLY, hasPassed, readRecord } from './table/record.ts';
-import { commit } from './transactions/commit.ts';
+import { commit, readDeadlines } from './transactions/commit.ts';
 
 /** A field counts as one key, and one more for each so many bytes of its name. */
 const NAME_BYTES_PER_KEY = 1024;
@@ -37,6 +37,7 @@ export function removeExpiredFields(state: StoreState, most: number): number | n
     while (removed < most && fields.expiredCount > 0) {
       removed += 1 + Math.floor(fields.removeExpired() / NAME_BYTES_PER_KEY);
     }
+    readDeadlines(state, draft);
   } catch (error) {
     draft.end();
     state.notifier = notifier;

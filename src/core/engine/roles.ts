@@ -52,6 +52,8 @@ export interface Derived {
   endDraft(draft: Draft): void;
   /** A key that may hold a collection is being removed or replaced, and no `update` will see that. */
   noteRemoved(database: number, key: ChangedKey): void;
+  /** A part of it has no good copy, so all of it is dropped, and later entries build it again. */
+  discard(): void;
   /** It has noted keys that `catchUp` must follow. */
   readonly isBehind: boolean;
   /** No request may be running. False: it has paused, so call it again. */

@@ -12,13 +12,13 @@
  */
 import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { findOwners } from '../../core/engine/cold/damage.ts';
+import { findOwners, OF_INDEX } from '../../core/engine/cold/damage.ts';
 import { encodeValueId } from '../../core/engine/cold/value-id.ts';
 import type { Damage } from '../../core/engine/cold/values.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { REPAIR_TYPE, VERDICT, type Verdict } from '../../core/repair/codec.ts';
-import { type Member, OPERATION, PAGES } from '../../core/types.ts';
+import { type Member, OPERATION } from '../../core/types.ts';
 import { wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
@@ -85,7 +85,7 @@ function* attempt(node: ValuesView, group: Group, replica: Replica, repair: Repa
     else if (isNeeded) takeStateOf(node, group, replica, aheadOf(group, repair, asked));
     if (damage.owner === null) yield* findKeys(node, replica, repair);
     if (own.isWrong && asked !== null && hasNoCopy(group, repair, asked))
-      yield* declareLost(node, group, damage);
+      yield* declareLost(node, group, replica, damage);
     repair.dueAt = node.now + (isFirst ? node.config.heartbeatMs : RETRY_MS);
   }
   replica.repairing--;
@@ -135,21 +135,28 @@ function hasNoCopy({ raft }: Group, { answers }: Repair, members: readonly Membe
 function* findKeys(node: ValuesView, replica: Replica, { searchAt }: Repair): Steps {
   if (node.now < searchAt) return;
   const { store } = replica;
-  const blobs = [...store.slab.cold.damaged.values()].filter(({ owner }) => owner === null);
+  const { cold } = store.slab;
+  const blobs = [...cold.damaged.values()].filter(({ owner }) => owner === null);
   const nextAt = node.now + SEARCH_REST * node.config.valueSettleMs;
   for (const blob of blobs) repairOf(replica, blob).searchAt = nextAt;
   const ids = blobs.map(({ id }) => id);
   yield* inTurns(
     findOwners(store, ids, (id, owner) => {
-      blobs[ids.indexOf(id)]!.owner = owner;
+      const blob = blobs[ids.indexOf(id)]!;
+      blob.owner = owner;
+      if (owner === OF_INDEX && cold.has(blob)) replica.suspects.add(cold.files.get(blob.file)!);
     }),
   );
 }
 
-/** A blob without a key is part of an index or a lease. Entries use those where they cannot fail, so it is never lost. */
-function* declareLost(node: ValuesView, group: Group, damage: Damage): Steps {
+/** Entries use the blobs of leases and indexes where they cannot fail. So the first are never lost, and indexes are built again. */
+function* declareLost(node: ValuesView, group: Group, replica: Replica, damage: Damage): Steps {
   const { cold } = group.store.slab;
-  if (damage.id.database === PAGES && damage.owner === null) return;
+  const isOfIndex = damage.owner === OF_INDEX;
+  const isOfKey = ({ owner }: Damage): boolean => owner !== null && owner !== OF_INDEX;
+  const isUnchecked = replica.suspects.size > 0 || cold.files.get(damage.file)?.sweep !== null;
+  // The new build would wait for damaged documents, so those in the same file are found and lost first.
+  if (isOfIndex ? isUnchecked || cold.damaged.values().some(isOfKey) : !isOfKey(damage)) return;
   const until = node.now + RETRY_MS;
   const mayGoOn = (): boolean =>
     isLeading(group) && cold.has(damage) && cold.awaited === null && !cold.isClosing;
@@ -158,6 +165,8 @@ function* declareLost(node: ValuesView, group: Group, damage: Damage): Steps {
   while (mayGoOn() && !isReady() && node.now < until) yield 'next-slice';
   if (!mayGoOn() || !isReady()) return;
   wake(node, group);
-  const value = encodeValueId(damage.id);
+  const value = isOfIndex ? OF_INDEX.key : encodeValueId(damage.id);
+  // The blob becomes garbage, and must not end the next build too.
+  if (isOfIndex) damage.owner = null;
   proposeOwn(node, group, encodeCommand({ operation: OPERATION.LOSE, value }));
 }

@@ -6,7 +6,7 @@ import { bytesOf, type Command, keyed, Replica, rowsOf } from '../../apply/testi
 import { call, reply, type Words } from '../../apply/testing/fixture-words.ts';
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import { COMMAND_FLAG } from '../../command.ts';
-import { OPERATION, STATUS } from '../../types.ts';
+import { OPERATION, PAGES, STATUS } from '../../types.ts';
 import { recordsOf } from '../stored-records.ts';
 import { Sweep } from './sweep.ts';
 import { COMMANDS, ColdReplica, FILL, filled, many, text } from './testing/fixture.ts';
@@ -60,6 +60,70 @@ test('a command that meets damaged values runs again, and ends as on a replica w
   }
   checkWholeStore(store.replica.state);
   expect(allWaits).toBeGreaterThan(200);
+});
+
+const DOCUMENTS = Array.from({ length: 20 }, (_, n): Words => {
+  const words = many(80, (k) => [`word${(k * 7919 + n * 31) % 997}x`]);
+  return ['HSET', `d${n}`, 't', words.join(' '), 'g', 'tag'];
+});
+const INDEXED: Words[] = ['FT.CREATE idx ON HASH SCHEMA t TEXT g TAG', ...DOCUMENTS];
+const NAMES = many(60, (n) => [text(300, `name${n}`)]);
+const TIMED_NAMES: Words[] = [
+  ['HSET', 'h', ...NAMES.flatMap((name) => [name, 'value'])],
+  ['HPEXPIRE', 'h', '2500', 'FIELDS', '40', ...NAMES.slice(0, 40)],
+];
+
+// biome-ignore format: a table
+const UPKEEP: [name: string, fill: Words[], commands: Command[]][] = [
+  ['the expiry of documents and their fields', [...INDEXED, 'PEXPIRE d3 100', 'HPEXPIRE d4 100 FIELDS 1 t'], [call('EXISTS d3')]],
+  ['a native delete of a document', INDEXED, [keyed(OPERATION.DELETE, 'd3')]],
+  ['the builds of indexes', INDEXED, ['FT.ALTER idx SCHEMA ADD u TEXT', 'FT.CREATE two SCHEMA t TEXT', 'EXISTS a'].map((it) => call(it))],
+  ['a commit with the deadlines of long names', TIMED_NAMES, ['EXPIRE h 99', 'HSET h a b', 'EXISTS h'].map((it) => call(it))],
+];
+
+test.each(UPKEEP)('a store waits for the damaged values of %s', (_, fill, commands) => {
+  const [hot, store] = [Replica.formed({ featureLevel: FEATURE_LEVEL_MAX }), new ColdReplica()];
+  for (const each of [hot, store.replica]) reply(each, ...fill);
+  for (const [n, command] of commands.entries()) {
+    store.spill();
+    const { rows, waits } = applyDamaged(store, [command], 1000 * (n + 1));
+    expect(rows).toEqual(hot.run([command], 1000 * (n + 1)));
+    expect([store.replica.state.chainLow, waits + n > 0]).toEqual([hot.state.chainLow, true]);
+  }
+  checkWholeStore(store.replica.state);
+});
+
+test('LOSE without an id makes later entries build the indexes again', () => {
+  const [hot, store] = [Replica.formed({ featureLevel: FEATURE_LEVEL_MAX }), new ColdReplica()];
+  const vectors: Words[] = [
+    'FT.CREATE near SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2',
+    'HSET d1 v abcd',
+  ];
+  const searches: Words[] = [
+    'FT.SEARCH idx @g:{tag} NOCONTENT WITHSCORES LIMIT 0 0',
+    [
+      'FT.SEARCH',
+      'near',
+      '*=>[KNN 1 @v $q]',
+      'PARAMS',
+      '2',
+      'q',
+      'abcd',
+      'NOCONTENT',
+      'DIALECT',
+      '2',
+    ],
+  ];
+  for (const each of [hot, store.replica]) reply(each, ...INDEXED, ...vectors);
+  const [found] = [hot, store.replica].map((it) => reply(it, ...searches));
+  store.spill();
+  const { replica } = store;
+  const discard = { operation: OPERATION.LOSE, value: new Uint8Array(0) };
+  expect(applyDamaged(store, [discard], 1).rows).toEqual(hot.run([discard], 1));
+  for (let n = 0; n < 20; n++) for (const each of [hot, replica]) reply(each, 'EXISTS a');
+  expect(replica.state.chainLow).toBe(hot.state.chainLow);
+  expect(reply(replica, ...searches)).toEqual(found);
+  checkWholeStore(replica.state);
 });
 
 /** The id of the only value that starts with this text. */
@@ -117,6 +181,16 @@ test.each(LOSSES)(
     checkWholeStore(store.replica.state);
   },
 );
+
+test('a lost name with a deadline fails writes to its hash, and stops no replica', () => {
+  const replica = Replica.formed({ featureLevel: FEATURE_LEVEL_MAX });
+  reply(replica, ...TIMED_NAMES);
+  const blobs = replica.state.tables.find(({ database }) => database === PAGES)!;
+  const ids = Array.from(recordsOf(blobs), (it) => idOfRecord(it, PAGES));
+  replica.run(ids.filter(({ valueBytes }) => valueBytes === 308).map(lose));
+  expect(replica.one(call('HSET h a b')).status).toBe(STATUS.VALUE_DAMAGED);
+  expect(replica.one(call('EXISTS h'), 100_000).value).toContain(':0');
+});
 
 test('a hash whose fields are lost goes when its first field expires', () => {
   const replica = Replica.formed({ featureLevel: FEATURE_LEVEL_MAX });

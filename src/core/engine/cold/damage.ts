@@ -14,7 +14,7 @@ import { latin1, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import { EMPTY } from '../../commands/collection.ts';
 import { DATABASES, PAGES } from '../../types.ts';
 import { nextRevision, saveLocated } from '../changes.ts';
-import { addOwned } from '../collections/garbage.ts';
+import { addOwned, derivedRoot } from '../collections/garbage.ts';
 import { PAGE } from '../collections/page.ts';
 import { rootsOfTyped, skeletonOf } from '../collections/typed-value.ts';
 import type { StoreState } from '../state.ts';
@@ -39,6 +39,9 @@ import { type Damage, DamagedValue, idOfPlace, type StoredItem } from './values.
 export const DAMAGED_MAX = 4096;
 /** A walk over the records yields after so many of them. */
 const WALKED_PER_SLICE = 16 * 1024;
+
+/** The owner of a blob in the tree of the search indexes. */
+export const OF_INDEX: KeyName = { database: PAGES, key: new Uint8Array(0) };
 
 /** Locates the value's record in its table, and reads its head. Null: the store does not have that value. */
 export function locateValue(
@@ -98,13 +101,19 @@ export function awaitValue(state: StoreState, error: unknown): boolean {
   return cold.awaited !== null;
 }
 
+export const isLost = (record: RecordView): boolean =>
+  record.isCold && fileOfStub(record) === LOST_FILE;
+
+export const isLoss = (error: unknown): error is DamagedValue =>
+  error instanceof DamagedValue && error.file === LOST_FILE;
+
 export const isValueOf = ({ valueBytes, valueCrc }: ValueId, bytes: Uint8Array): boolean =>
   bytes.length === valueBytes && crc32c(bytes, 0, valueBytes) === valueCrc;
 
 /** Replaces the value's stub by a record with these bytes, which have passed `isValueOf`. No digest changes. */
 export function restoreValue(state: StoreState, id: ValueId, value: Uint8Array): void {
   const found = locateValue(state, id);
-  if (!found?.record.isCold || fileOfStub(found.record) === LOST_FILE) return;
+  if (!found?.record.isCold || isLost(found.record)) return;
   const bytes = new Uint8Array(id.key.length + value.length);
   bytes.set(id.key);
   bytes.set(value, id.key.length);
@@ -154,7 +163,7 @@ export function* walkRecords(
   }
 }
 
-/** Tells `found` the key of each of these blobs. A blob of an index, of a lease or of etcd's keys has none. */
+/** Tells `found` the owner of each of these blobs. Garbage has none, and neither has a blob of a lease or of etcd's keys. */
 export function* findOwners(
   state: StoreState,
   blobs: readonly ValueId[],
@@ -162,14 +171,19 @@ export function* findOwners(
 ): Generator<void> {
   const wanted = new Map(blobs.map((id) => [getU32(id.key, 0), id]));
   const hasTrees = (table: Table): boolean => table.database < DATABASES && table.typedKeys > 0;
-  yield* walkRecords(state, hasTrees, (record, database) => {
-    if (!record.isTyped || isLease(record)) return false;
-    for (const blob of blobsUnder(state, rootsOfTyped(record.bytes, record.valueAt))) {
+  const search = (roots: number[], owner: () => KeyName): boolean => {
+    for (const blob of blobsUnder(state, roots)) {
       const id = wanted.get(blob);
-      if (wanted.delete(blob)) found(id!, idOfRecord(record, database));
+      if (wanted.delete(blob)) found(id!, owner());
     }
     return wanted.size === 0;
+  };
+  yield* walkRecords(state, hasTrees, (record, database) => {
+    if (!record.isTyped || isLease(record)) return false;
+    return search(rootsOfTyped(record.bytes, record.valueAt), () => idOfRecord(record, database));
   });
+  const root = derivedRoot(state.pages);
+  if (wanted.size > 0 && root !== 0) search([root], () => OF_INDEX);
 }
 
 function* blobsUnder({ pages }: StoreState, ids: number[]): Generator<number> {
@@ -186,7 +200,7 @@ function* blobsUnder({ pages }: StoreState, ids: number[]): Generator<number> {
 
 /** Names a value in an error or a gap. `owner` is null for a blob whose key is not known. */
 export function valueText({ database }: Pick<ValueId, 'database'>, owner: KeyName | null): string {
-  if (owner === null) return 'an element of a collection or of an index';
+  if (owner === null || owner === OF_INDEX) return 'an element of a collection or of an index';
   const start = owner.key.subarray(0, QUOTED_BYTES_MAX);
   const name = JSON.stringify(isUtf8(start) ? decodeUtf8(start) : latin1(start));
   const part = database === PAGES ? 'an element' : 'the value';

@@ -41,6 +41,16 @@ function exceedsQuota(state: StoreState, draft: Draft): boolean {
   return keysBytes > draft.recordBytesMax && spareBytes(state, draft, draft.hasMargin) < 0;
 }
 
+/** A commit cannot wait or fail, so this reads the long names that it needs to describe the deadlines of fields. */
+export function readDeadlines({ slab, budget }: StoreState, draft: Draft): void {
+  for (let row = 0; slab.cold.stubs > 0 && row < draft.changedCount; row++) {
+    const { exists, collection } = draft.changed[row]!;
+    const fields = exists ? collection?.expiring : null;
+    if (fields?.isUnused === false)
+      budget.exempt(() => fields.lastDeadline + fields.expiredCount + fields.firstDeadline);
+  }
+}
+
 /** The status with which the quota or the entry's ceilings refuse the draft, or OK. */
 export function judgeRoom(state: StoreState, { draft, progress }: TxContext): number {
   const { addedBytes, scriptBytes } = draft;

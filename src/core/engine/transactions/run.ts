@@ -21,7 +21,7 @@ import type { StoreState } from '../state.ts';
 import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
 import { hasRevision, reportedRevision } from './absence.ts';
 import type { StoreCall } from './call.ts';
-import { commit, endDraft, judgeRoom, needsDiskSpace } from './commit.ts';
+import { commit, endDraft, judgeRoom, needsDiskSpace, readDeadlines } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
 import { hasValue } from './draft-values.ts';
@@ -138,7 +138,10 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
       lane.push(noteRefused(state, status, draft.addedBytes), 0, NONE, 0, 0);
     else if (draft.mayBeOversized && hasOversizedRecord(draft))
       lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
-    else progress.phase = PHASE.COMMIT;
+    else {
+      readDeadlines(state, draft);
+      progress.phase = PHASE.COMMIT;
+    }
   }
   return progress.phase === PHASE.COMMIT;
 }

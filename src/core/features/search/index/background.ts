@@ -134,8 +134,6 @@ function* buildSome(state: StoreState, definition: Definition): Job {
     pointsLeft--;
     if (name !== null) {
       const { outcome, bytes } = yield* indexStored(state, held, name, update);
-      // The next key's draft would undo these pages when it ends.
-      state.pages.commit();
       const isCounted = progress.ahead === 0 && outcome !== null && typeof outcome !== 'string';
       const terms = isCounted ? outcome.terms.size : 0;
       pointsLeft -= POINTS.COVERED + POINTS.TERM * terms + Math.floor(bytes / POINTS.BYTES);

@@ -17,6 +17,7 @@ import { SINCE } from '../../../capabilities.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { readCatalog } from '../../../engine/catalog.ts';
 import type { ChangedKey } from '../../../engine/change-lane.ts';
+import { derivedRoot, dropSubtree, setDerivedRoot } from '../../../engine/collections/garbage.ts';
 import { hasCapability, tableOf } from '../../../engine/databases.ts';
 import { featureState, renewHooks } from '../../../engine/hooks.ts';
 import type { Derived } from '../../../engine/roles.ts';
@@ -125,6 +126,24 @@ export class SearchIndexes implements Derived, Meter {
       const { vectorBytes, correctionBytes } = tree.totalsOf(index);
       this.#addBytes(vectorBytes + correctionBytes);
     }
+  }
+
+  /** Only the tree knows which keys FT.DROPINDEX DD must still delete, so nothing happens until they are gone. */
+  discard(): void {
+    const { pages } = this.state;
+    if (this.catalog.dropping.length > 0 || derivedRoot(pages) === 0) return;
+    this.postponed.followIndexes([]);
+    dropSubtree(pages, derivedRoot(pages));
+    setDerivedRoot(pages, 0);
+    this.#addBytes(-this.bytes);
+    this.successorBytes = 0;
+    this.lengths.clear();
+    this.vectors.reset([]);
+    const update = new IndexUpdate(this, this.catalog);
+    for (const index of withSuccessor(this.catalog.indexes, this.successor))
+      update.setProgress(index, NOT_BUILT);
+    update.finish();
+    this.settle(update);
   }
 
   /** Call it when the feature level may have risen. */
@@ -251,12 +270,8 @@ export class SearchIndexes implements Derived, Meter {
     for (const definition of indexes) {
       const held =
         hashHigh === null ? definition : heldAs(definition, this.progressOf(definition), hashHigh);
-      if (held === null) continue;
-      const job =
-        hashHigh === null ? update.put(held, name, null) : indexStored(state, held, name, update);
-      yield* update.within(definition, job);
-      // The draft of the next analysis would undo these pages when it ends.
-      state.pages.commit();
+      if (held !== null)
+        yield* update.within(definition, indexStored(state, held, name, update, hashHigh === null));
     }
     update.finish();
     this.settle(update);

@@ -2,7 +2,7 @@
 
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
-import { awaitValue } from '../../../engine/cold/damage.ts';
+import { awaitValue, isLoss } from '../../../engine/cold/damage.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { HEAD_ONLY, readRecord } from '../../../engine/table/record.ts';
 import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
@@ -23,10 +23,12 @@ export function coveredName(state: StoreState, address: number, definition: Defi
   return coversKey(definition, name) ? name : null;
 }
 
+const MISSING = { outcome: null, bytes: 0 };
+
 /**
  * Analyzes a key as it is stored, even if it has expired. `bytes` is what the key counts towards the quota.
- * It uses the draft, so no request may be running, and no pages may be uncommitted. It waits for a damaged
- * value, and a key with a lost one counts as missing.
+ * It uses the draft, so no request may be running, and no pages may be uncommitted. A key with a lost value
+ * counts as missing.
  */
 export function* analyzeStored(
   state: StoreState,
@@ -36,54 +38,51 @@ export function* analyzeStored(
   fingerprint = '',
 ): Job<{ readonly outcome: Outcome; readonly bytes: number }> {
   const { draft } = state.scratch.transaction;
-  for (;;) {
-    draft.begin(state);
-    draft.logTime = 0;
-    const attempt = new Attempt(meter);
-    try {
-      const key = findKey(draft, name);
-      const source = sourceOf(draft, key, definition, 'stored');
-      const outcome = yield* analyze(definition, source, attempt, fingerprint);
-      const bytes = key.logicalBytes;
-      draft.end();
-      return { outcome, bytes };
-    } catch (error) {
-      draft.end();
-      meter.spend(-attempt.work);
-      if (!awaitValue(state, error)) return { outcome: null, bytes: 0 };
-      yield;
-    }
+  draft.begin(state);
+  draft.logTime = 0;
+  try {
+    const key = findKey(draft, name);
+    const source = sourceOf(draft, key, definition, 'stored');
+    const outcome = yield* analyze(definition, source, meter, fingerprint);
+    return { outcome, bytes: key.logicalBytes };
+  } catch (error) {
+    if (isLoss(error)) return MISSING;
+    throw error;
+  } finally {
+    draft.end();
   }
 }
 
-/** The work of a step is replicated, so an attempt that has met a damaged value must take its own back. */
-class Attempt implements Meter {
-  work = 0;
-  readonly #meter: Meter;
-
-  constructor(meter: Meter) {
-    this.#meter = meter;
-  }
-
-  spend(work: number): void {
-    this.work += work;
-    this.#meter.spend(work);
-  }
-
-  get isDue(): boolean {
-    return this.#meter.isDue;
-  }
-}
-
-/** Makes the index hold the key as it is stored. The conditions of `analyzeStored` hold. */
+/**
+ * Makes the index hold the key as it is stored, and commits the pages. No request may be running. If the key or the
+ * index's own tree has a damaged value, the changes are undone, and are made again after the repair.
+ */
 export function* indexStored(
   state: StoreState,
   definition: Definition,
   name: string,
   update: IndexUpdate,
+  isRemoved = false,
 ) {
-  const fingerprint = update.fingerprintOf(definition, name);
-  const stored = yield* analyzeStored(state, definition, name, update, fingerprint);
-  yield* update.put(definition, name, stored.outcome);
-  return stored;
+  for (;;) {
+    const undo = update.checkpoint();
+    try {
+      const stored = isRemoved
+        ? MISSING
+        : yield* analyzeStored(
+            state,
+            definition,
+            name,
+            update,
+            update.fingerprintOf(definition, name),
+          );
+      yield* update.put(definition, name, stored.outcome);
+      state.pages.commit();
+      return stored;
+    } catch (error) {
+      undo();
+      if (!awaitValue(state, error)) return MISSING;
+      yield;
+    }
+  }
 }

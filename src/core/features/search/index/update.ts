@@ -12,6 +12,7 @@ import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { hasCapability } from '../../../engine/databases.ts';
+import type { StoreState } from '../../../engine/state.ts';
 import type { SearchCatalog } from '../definitions/catalog.ts';
 import { coversKey, type Definition, FORMAT } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
@@ -64,7 +65,7 @@ export class IndexUpdate implements Meter {
   /** The changes of documents that have or had vectors, in their order. */
   readonly changes: DocumentChange[] = [];
   readonly dropped: Definition[] = [];
-  readonly tree: IndexTree;
+  tree: IndexTree;
   /** The index that replaces a PLAIN one of that catalog (rebuild.ts), and its bytes after `finish`. */
   readonly successor: Definition | null;
   successorBytes = 0;
@@ -77,13 +78,14 @@ export class IndexUpdate implements Meter {
    * of the turn's budget starts again after a pause, and includes work that only this node does.
    */
   work = 0;
+  readonly #state: StoreState;
   readonly #budget: Budget;
   readonly #lengths: ReadonlyMap<string, Lengths>;
   readonly #postponed: SearchIndexes['postponed'];
   readonly #treeBytesBefore: number;
   readonly #hasPartials: boolean;
   /** By the head of their index. */
-  readonly #totals = new Map<string, Totals>();
+  #totals = new Map<string, Totals>();
   /** What it adds to the quota beside the bytes of cells. */
   #otherBytes: number;
 
@@ -95,6 +97,7 @@ export class IndexUpdate implements Meter {
     this.tree = new IndexTree(state);
     this.successor = successorIn(state, catalog);
     this.#otherBytes = successorBytes;
+    this.#state = state;
     this.#budget = state.budget;
     this.#hasPartials = hasCapability(state, SINCE.completeSearches);
     this.#lengths = lengths;
@@ -114,6 +117,18 @@ export class IndexUpdate implements Meter {
   /** What it adds to the quota, after `finish`. */
   get addedBytes(): number {
     return this.tree.quotaBytes - this.#treeBytesBefore + this.#otherBytes - this.successorBytes;
+  }
+
+  /** Commits the pages, and returns what undoes an unfinished `put` after that. */
+  checkpoint(): () => void {
+    const [state, { work }, otherBytes] = [this.#state, this, this.#otherBytes];
+    const totals = new Map(this.#totals.entries().map(([head, it]) => [head, { ...it }]));
+    state.pages.commit();
+    return () => {
+      state.pages.rollBack();
+      this.tree = new IndexTree(state);
+      [this.work, this.#otherBytes, this.#totals] = [work, otherBytes, totals];
+    };
   }
 
   /** Call it before any other change of that index. */

@@ -1,7 +1,6 @@
 import { EXIT, type ExitStatus } from '../base/exit.ts';
 import { AccessError } from '../client/access.ts';
-import { LOST_FILE } from '../core/engine/cold/file-format.ts';
-import { DamagedValue } from '../core/engine/cold/values.ts';
+import { isLoss } from '../core/engine/cold/damage.ts';
 import { exitOnClosedStdout } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
 import { accountOf } from './account.ts';
@@ -62,19 +61,16 @@ export async function runTransfer(
     if (process.exitCode === EXIT.OK) demandWhole(progress);
   } catch (error) {
     progress.erase();
-    const failure = error instanceof DamagedValue ? lostValueFailure(error) : error;
+    const failure = isLoss(error) ? new TransferFailure(EXIT.ERROR, LOST_VALUE) : error;
     if (!(failure instanceof TransferFailure)) throw error;
     progress.say(`error: ${failure.message}`);
     process.exitCode = failure.exit;
   }
 }
 
-/** A tool that cannot leave a lost value out, such as a standby's importer, has met one in its copy of a store. */
-function lostValueFailure({ file }: DamagedValue): TransferFailure | null {
-  if (file !== LOST_FILE) return null;
-  const advice = '`kv backup create FILE` names its key. Drop or replace that value, and try again';
-  return new TransferFailure(EXIT.ERROR, `VALUE_DAMAGED the source has lost a value. ${advice}`);
-}
+/** For a tool that cannot leave a lost value out, such as the way back to a former source. */
+const LOST_VALUE =
+  'VALUE_DAMAGED the source has lost a value. `kv backup create FILE` names its key. Drop or replace that value, and try again';
 
 const TOPICS_MAX = 20;
 

@@ -85,7 +85,7 @@ export class OnlineCheck {
     this.#checkTransfer(group);
     if (hasStepped) this.#afterStep(replica, now);
     else checkUnchanged(replica.store);
-    const isWhole = store.paused === null && !store.slab.cold.givesUp;
+    const isWhole = store.paused === null && !(store.slab.cold.givesUp && group.rebuild !== null);
     if (isStateChecked && isWhole && isNewChain(replica, store)) checkState(replica, group);
   }
 

@@ -17,13 +17,8 @@ import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row
 import { nameOfType } from '../../core/commands/value-types.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
 import { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
-import { noteDamage } from '../../core/engine/cold/damage.ts';
-import {
-  checkStored,
-  LOST_FILE,
-  type Place,
-  storedBytesOf,
-} from '../../core/engine/cold/file-format.ts';
+import { isLost, noteDamage } from '../../core/engine/cold/damage.ts';
+import { checkStored, type Place, storedBytesOf } from '../../core/engine/cold/file-format.ts';
 import type { KeyName } from '../../core/engine/cold/value-id.ts';
 import { type Damage, holdsValue, idOfPlace } from '../../core/engine/cold/values.ts';
 import { HAS_FIELD_DEADLINES, TYPED } from '../../core/engine/collections/typed-value.ts';
@@ -182,7 +177,7 @@ export class Fetcher implements RequestVisitor {
   #record(address: number, database: number): Damage | null {
     const { slab } = this.#store;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), RECORD, HEAD_ONLY);
-    if (!RECORD.isCold || fileOfStub(RECORD) === LOST_FILE) return null;
+    if (!RECORD.isCold || isLost(RECORD)) return null;
     const place = { file: fileOfStub(RECORD), offset: offsetOfStub(RECORD) };
     const id = idOfPlace(place.file, place.offset);
     const early = slab.cold.prefetched.get(id);

@@ -7,13 +7,14 @@
 import { equalBytes } from '../../base/bytes.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
-import { isValueOf, locateValue, noteDamage, storedItemOf } from '../../core/engine/cold/damage.ts';
 import {
-  checkStored,
-  FRAME_BYTES,
-  LOST_FILE,
-  readStored,
-} from '../../core/engine/cold/file-format.ts';
+  isLost,
+  isValueOf,
+  locateValue,
+  noteDamage,
+  storedItemOf,
+} from '../../core/engine/cold/damage.ts';
+import { checkStored, FRAME_BYTES, readStored } from '../../core/engine/cold/file-format.ts';
 import {
   decodeValueId,
   encodeValueId,
@@ -23,7 +24,7 @@ import {
 } from '../../core/engine/cold/value-id.ts';
 import { type ColdValues, READ_ATTEMPTS, type StoredItem } from '../../core/engine/cold/values.ts';
 import { itemDatabase } from '../../core/engine/snapshot/items.ts';
-import { fileOfStub, newRecordView, type RecordView } from '../../core/engine/table/record.ts';
+import { newRecordView, type RecordView } from '../../core/engine/table/record.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import {
   decodeVerdict,
@@ -105,10 +106,10 @@ function* findCopy(
     return readAhead(cold, id) ?? (isReceiving ? VERDICT.UNKNOWN : verdict);
   }
   if (!record.isCold) return valueIn(record).slice();
-  if (fileOfStub(record) === LOST_FILE) return VERDICT.NO_COPY;
+  if (isLost(record)) return VERDICT.NO_COPY;
   const own = yield* readAgain(cold, storedItemOf(record, id.database));
   const stub = own.isValid ? undefined : locateValue(store, id)?.record;
-  if (stub?.isCold && fileOfStub(stub) !== LOST_FILE) noteDamage(store, stub, id.database);
+  if (stub?.isCold && !isLost(stub)) noteDamage(store, stub, id.database);
   // The value may have moved during the read.
   return own.value ?? (own.isWrong && stub?.isCold ? VERDICT.NO_COPY : VERDICT.UNKNOWN);
 }

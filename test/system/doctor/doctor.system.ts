@@ -340,7 +340,8 @@ async function damagedValue(machines: Machines): Promise<void> {
   const file = openSync(path!, 'r+');
   writeSync(file, 'damage', 50.5 * page.length);
   closeSync(file);
-  // If the scrub has passed that place already, its next pass begins a minute later.
+  // The scrub could take a minute to get there.
+  await link.pipeline([['MGET', ...Array.from({ length: 400 }, (_, n) => `page:${n}`)]]);
   await eventually(async () => assert.match(await memoryInfo(link), /apex_value_files_damaged:1/));
   link.close();
   const doctor = [LAUNCHER, 'doctor', addressOf(16)];

@@ -270,8 +270,8 @@ export class SearchIndexes implements Derived, Meter {
     for (const definition of indexes) {
       const held =
         hashHigh === null ? definition : heldAs(definition, this.progressOf(definition), hashHigh);
-      if (held !== null)
-        yield* update.within(definition, indexStored(state, held, name, update, hashHigh === null));
+      if (held === null) continue;
+      yield* update.within(definition, indexStored(state, held, name, update, hashHigh === null));
     }
     update.finish();
     this.settle(update);

@@ -59,6 +59,20 @@ const IN_WIDE_SEEDS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'BL6',
+    tier: 'directed',
+    violates: [],
+    also: ['internal'],
+    note: 'a pop that finds no room counts as blocked, although its client has gone',
+    edits: [
+      {
+        file: 'src/node/waiters/attempts.ts',
+        find: '!waiter.isOver && lacksRoom(node, outcome)',
+        replace: 'lacksRoom(node, outcome)',
+      },
+    ],
+  },
+  {
     id: 'HELD1',
     tier: 2,
     violates: [],

@@ -40,7 +40,7 @@ function start(queue: readonly string[], featureLevel = SINCE.popsNeedRoom) {
       while (web.fits(`LMOVE spare ${keys++}${'n'.repeat(bytes)} LEFT LEFT`));
   };
   web.fits(['LPUSH', 'spare', ...'s'.repeat(100)]);
-  return { scenario, leader, popper, worker, web, fill, useMargin };
+  return { scenario, leader, one, popper, worker, web, fill, useMargin };
 }
 
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => n);
@@ -120,6 +120,23 @@ test('a move that does not fit waits, and gets no error', () => {
   expect(popper.ask(move)).toMatch(NO_JOB);
   worker.fits('DEL ballast0');
   expect(popper.ask(move)).toContain('first');
+});
+
+test('a move that does not fit is not counted as blocked once its client has gone', () => {
+  const { scenario, leader, one, web, useMargin } = start(['first', 'second']);
+  useMargin();
+  const { waiters } = scenario.state(one);
+  const client = new ScriptedRedisClient(scenario, one, '10.0.0.1:4');
+  client.send([`BLMOVE jobs ${'t'.repeat(500)} RIGHT LEFT 0`]);
+  scenario.until(() => waiters.requests.hasUnansweredWrites, { stepUs: 20 });
+  const rule = scenario.hold(leader, one);
+  client.connection.close(false);
+  scenario.until(() => waiters.all.size === 0);
+  expect(waiters.requests.hasUnansweredWrites).toBe(true);
+  scenario.release(rule);
+  scenario.until(() => !waiters.requests.hasUnansweredWrites);
+  expect(web.ask('INFO clients')).toContain('blocked_clients:0\r');
+  expect(web.ask('LLEN jobs')).toBe(':2\r\n');
 });
 
 test('below level 8 a record has no room of its own', () => {

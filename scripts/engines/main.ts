@@ -57,7 +57,7 @@ function searchOf(flags: { seeds?: string; seconds?: string; from?: string }): S
 
 function ordersOf(first: number, last: number): EngineOrder[] {
   const seeds = Array.from({ length: last - first + 1 }, (_, at) => `${first + at}`);
-  return (['cluster', 'swim', 'moves', 'reads'] as const).flatMap((world) =>
+  return (['cluster', 'dense', 'swim', 'moves', 'reads'] as const).flatMap((world) =>
     seeds.map((seed) => ({ seed, world })),
   );
 }

@@ -1,5 +1,5 @@
 /** The simulated cluster at one moment: its nodes and messages, their logs, and the story so far. */
-import { bare } from '../../../sim/cli/print.ts';
+import { headline } from '../../../sim/cli/print.ts';
 import { capital } from '../format.ts';
 import { Card, Legend } from '../parts/basics.tsx';
 import { Graph, type GraphDot, linkOf, type NodeKind, pairsOf } from '../parts/graph.tsx';
@@ -125,7 +125,7 @@ export function Story({
   const failure = {
     time: report.simulatedMs + 1,
     node: 0,
-    what: `${report.checker}: ${bare(report)}`,
+    what: `${report.checker}: ${headline(report)}`,
   };
   const story = report.verdict === 'violation' ? [...recording.story, failure] : recording.story;
   const current = indexAt(story, time);

@@ -37,10 +37,13 @@ export async function shrinkSeed(
       print,
     );
     const { story } = await thread.run({ seed, spec: shrunk.spec, view: 'story' });
+    // The story may fill several screens, so the failure comes after it.
+    for (const line of [...story, '']) print(line);
     print(failureText(shrunk.report, spec, mutant?.id ?? null));
-    for (const name of shrunk.report.shape?.features ?? [])
-      print(`It does not fail without ${name}: see ${NODE_FEATURES[name]!.code}.`);
-    for (const line of story) print(line);
+    for (const name of shrunk.report.shape?.features ?? []) {
+      const { code } = NODE_FEATURES[name]!;
+      print(`This seed does not fail without ${name}. Unless that is chance, see ${code}.`);
+    }
     return written(seed, mutant?.id ?? null, shrunk, print);
   } finally {
     thread.stop();

@@ -26,7 +26,7 @@ interface NodeFeature {
 export const NODE_FEATURES: Readonly<Record<string, NodeFeature>> = {
   'cold-values': {
     off: defaultsOf('storeMemoryBytesMax'),
-    code: 'src/node/values and src/core/engine/cold',
+    code: 'src/node/values and src/core/engine/cold. Their budget of memory also makes a cache evict',
   },
   'paused-commands': {
     off: defaultsOf('turnWorkMax'),

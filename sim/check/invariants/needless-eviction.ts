@@ -24,7 +24,6 @@ const QUOTA_BYTES_MIN = 16 * 1024 * 1024;
 const ORDER = {
   victimsMax: 200,
   rivalsMin: 6,
-
   prefix: 'cache:',
 };
 
@@ -138,7 +137,8 @@ export class EvictionCheck {
     violate(
       'state-machine-safety',
       `the leader ranks the candidates for eviction wrongly under ${policy}\n` +
-        `  On average over ${ranks.length} victims, ${Math.round(100 * meanRank)} % of the keys that stayed ${better}.`,
+        `  On average over ${ranks.length} victims, ${Math.round(100 * meanRank)} % of the keys that stayed ${better}.\n` +
+        '  src/core/features/eviction/sweep.ts picks the victims. Under LRU it takes their ranks from use-counts.ts.',
     );
   }
 }

@@ -37,7 +37,7 @@ import { type Difference, differencesOf } from './differences.ts';
 import { Journal } from './journal.ts';
 import { checkReaders } from './readers.ts';
 import type { StoredSession } from './sessions.ts';
-import { showPlace } from './show.ts';
+import { placesOf, showPlace } from './show.ts';
 import { ReferenceStore } from './store.ts';
 import { type Structure, Witness } from './witness.ts';
 
@@ -112,7 +112,16 @@ export class ReferenceChecker {
   }
 
   #showFailedEntry(entry: Uint8Array, { message }: Error): string[] {
-    return showEntry(this.#index, entry, Number(/command (\d+) has/.exec(message)?.[1] ?? 0));
+    const row = /command (\d+) has/.exec(message)?.[1];
+    const lines = showEntry(this.#index, entry, Number(row ?? 0));
+    if (row === undefined) return lines;
+    const command = commandsOf(entry, readEntryHeader(entry, 0, entry.length)!)[Number(row)];
+    for (const place of command ? placesOf(command).slice(0, SHOWN_KEYS_MAX) : []) {
+      const writes = this.#log.showWrites(place, this.#index - 1, this.journal);
+      if (writes.length > 0)
+        lines.push(`  Before that, ${showPlace(place)} was written:`, ...writes);
+    }
+    return [...lines, EVERY_STORE];
   }
 
   /** If the store's own checks fail, a second witness looks for the first entry after which they do. */

@@ -66,6 +66,15 @@ export function showCommand(command: TextCommand | null): string {
   return `${call ?? plain}${named.map(([name]) => ` [${name}]`).join('')}`;
 }
 
+/** The keys that a command watches, and those that it probably names. */
+export function placesOf({ operation, database, key, value }: TextCommand): Place[] {
+  const list = operation === OPERATION.COMMANDS ? commandListOf(value, FEATURE_LEVEL_MAX) : null;
+  if (list === null) return [{ database, key }];
+  const named = list.commands.map(({ database, words }) => ({ database, key: words[1] ?? '' }));
+  const places = [...list.conditions, ...named].map(({ database, key }) => ({ database, key }));
+  return [...new Map(places.map((it) => [showPlace(it), it])).values()];
+}
+
 export const showPlace = ({ database, key }: Place): string =>
   `the key ${showWords([key])} of database ${database}`;
 

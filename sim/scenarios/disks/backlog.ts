@@ -1,6 +1,7 @@
 /** A cluster whose values leave memory at once, with a queue of jobs in its files. */
 import { expect } from 'vitest';
 import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
+import { textIn } from '../../check/reference/commands.ts';
 import { keepUndamaged } from '../../world/disk-damage.ts';
 import { startScenario } from '../directed.ts';
 import { bulk, type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
@@ -57,7 +58,8 @@ export function addCold(
 export function damage(scenario: Scenario, id: number, text: string): void {
   let count = 0;
   for (const { file } of valueFiles(scenario, id)) {
-    const at = Buffer.from(file.durableBytes()).indexOf(text);
+    const durable = file.durableBytes();
+    const at = textIn(durable, 0, durable.length).indexOf(text);
     if (at < 0) continue;
     keepUndamaged(scenario.world.disk(id as never), file);
     file.damage(at + 300, 1, (bytes) => bytes.fill(0x21));

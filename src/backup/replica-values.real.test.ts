@@ -357,7 +357,7 @@ test('an archive restores a value from before its loss, and shows the loss in it
   expect(types).toEqual(['lost']);
 });
 
-test('a sole node builds its indexes again if a part of them is damaged', async () => {
+async function indexedNode(): Promise<LoneNode> {
   const node = await LoneNode.boot({}, { storeMemoryBytesMax: 1, trailingEntries: 0 });
   const words = numbers(80)
     .map((n) => `word${n}x`)
@@ -365,6 +365,11 @@ test('a sole node builds its indexes again if a part of them is damaged', async 
   await node.run('FT.CREATE idx SCHEMA t TEXT');
   await node.client.callAll(numbers(KEYS).map((n) => ['HSET', `document${n}`, 't', words]));
   await until(() => storeOf(node).slab.cold.stubs >= 2 * KEYS);
+  return node;
+}
+
+test('a sole node builds its indexes again if a part of them is damaged', async () => {
+  const node = await indexedNode();
   const { state } = node.members[0]!.daemon.node;
   for (const name of readdirSync(node.path).filter((it) => it.endsWith('.values'))) {
     const bytes = readFileSync(join(node.path, name));
@@ -379,4 +384,19 @@ test('a sole node builds its indexes again if a part of them is damaged', async 
   expect(await node.run('DEL document77')).toBe(1);
   const count = async () => ((await search()) as Map<string, unknown>).get('total_results');
   await vi.waitFor(async () => expect(await count()).toBe(KEYS - 1), TIMEOUT_MS);
+});
+
+test('`kv recover` and a restore do without the documents and the index in a damaged file', async () => {
+  const node = await indexedNode();
+  await node.run('HSET document t word7x');
+  await node.compact();
+  await node.stop();
+  for (const name of readdirSync(node.path).filter((it) => it.endsWith('.values')))
+    writeFileSync(join(node.path, name), Buffer.alloc(statSync(join(node.path, name)).size));
+  const [place, target] = [new MemoryPlace(), await LoneNode.boot()];
+  const destination = async () => ({ place, name: 'recovered.apexkv' });
+  await recoverFrom({ paths: [node.path], progress: new Transcript(), destination });
+  await target.restore(planLatest(await archiveIn(place)));
+  const found = (await target.run('FT.SEARCH idx word7x NOCONTENT')) as Map<string, unknown>;
+  expect([await target.run('DBSIZE'), found.get('total_results')]).toEqual([1, 1]);
 });

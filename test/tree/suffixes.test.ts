@@ -10,7 +10,13 @@ const TESTS = ['src', 'sim', 'bench', 'test', 'deploy', 'ui/src', 'clients/js']
 
 /** This is the one test of a real cluster that `npm test` runs. */
 const QUICK_CLUSTER_TEST = 'src/daemon/daemon.test.ts';
-const STARTERS = ['node:child_process', 'src/daemon/daemon.ts', 'src/index.ts', 'src/testing.ts'];
+const STARTERS = [
+  'node:child_process',
+  'src/daemon/daemon.ts',
+  'src/embedded/node.ts',
+  'src/index.ts',
+  'src/testing.ts',
+];
 /** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */
 const TOUCHES_PROCESS =
   /\bvi\.(mock|doMock|stubGlobal)|\bprocess\.(on\b|once|memoryUsage)|\bsetDefault/;

@@ -10,7 +10,7 @@
  * A store whose state is replaced in the turn first ends its paused job, and is not judged.
  */
 
-import type { LogIndex } from '../../../src/base/units.ts';
+import { type LogIndex, NEVER } from '../../../src/base/units.ts';
 import { WORK } from '../../../src/core/budget/budget.ts';
 import { liveKeys } from '../../../src/core/engine/totals.ts';
 import { isResumable } from '../../../src/core/protocol/state.ts';
@@ -110,7 +110,10 @@ function largestOf({ valueBytes, count }: ResultLane): number {
 
 function checkWaiting(node: NodeState): void {
   const { config, connections, pausedJob, now } = node;
-  const awaitsDisk = (awaitsSpill(node) && node.values.batches > 0) || awaitsRepair(node);
+  // The completion of a batch causes a turn, and a full disk is polled.
+  const isPolling = node.space.memory.isBlocked && nodeDeadline(node) < NEVER;
+  const awaitsDisk =
+    (awaitsSpill(node) && (node.values.batches > 0 || isPolling)) || awaitsRepair(node);
   if (pausedJob !== null && !awaitsDisk && nodeDeadline(node) > now) {
     violate('liveness', `node ${config.id} sleeps with a paused job`);
   }

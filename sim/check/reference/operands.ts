@@ -47,6 +47,7 @@ const RULES = new Map<number, Rule>([
   [OPERATION.COMMANDS, { ...VALUE, level: SINCE.commandWords }],
   [OPERATION.ETCD, { ...VALUE, mayHaveSession: false, level: SINCE.etcdKeys }],
   [OPERATION.EVICT, { ...VALUE, mayHaveSession: false, level: SINCE.eviction }],
+  [OPERATION.LOSE, { ...VALUE, mayHaveSession: false, level: SINCE.valueRepair }],
   [OPERATION.OPEN_SESSION, { ...NONE, mayHaveSession: false }],
   [OPERATION.CLOSE_SESSION, NONE],
   [OPERATION.SETTINGS, VALUE],

@@ -15,14 +15,14 @@ const [FIRST, SECOND] = LIBRARIES.map(({ source }) => ['FUNCTION', 'LOAD', 'REPL
 /** The version of the library that each group runs. */
 function versions(cluster: SpreadCluster, client: ScriptedRedisClient): string[] {
   const keys = cluster.keysOfAll();
-  client.ask(...keys.map((key) => `FCALL count 1 ${key}`));
+  client.ask(...keys.map((key) => `FCALL version 1 ${key}`));
   return client.ask(...keys.map((key) => `GETDEL ${key}`)).map((it) => it.split('\r\n')[1]!);
 }
 
 test('a change has reached every group before the next command of its pipeline', () => {
   const cluster = new SpreadCluster();
   const client = cluster.connect();
-  const calls = cluster.keysOfAll().map((key) => `FCALL count 1 ${key}`);
+  const calls = cluster.keysOfAll().map((key) => `FCALL version 1 ${key}`);
   const replies = client.ask(FIRST, ...calls, 'FUNCTION DELETE main', ...calls);
   const missing = calls.map(() => '-ERR Function not found\r\n');
   expect(replies).toEqual([MAIN, OK, OK, OK, OK, ...missing]);
@@ -36,7 +36,7 @@ test('changes that race at different nodes leave all groups with the same librar
     for (const [at, client] of clients.entries()) client.send([(at + round) % 2 ? FIRST : SECOND]);
     for (const client of clients) expect(client.texts(1)).toEqual([MAIN]);
     const isFirst = clients[0]!.ask('FUNCTION LIST')[0]!.includes('move');
-    expect(versions(cluster, clients[0]!)).toEqual(Array(3).fill(isFirst ? 'first:1' : 'second:1'));
+    expect(versions(cluster, clients[0]!)).toEqual(Array(3).fill(isFirst ? 'first' : 'second'));
   }
 });
 
@@ -50,7 +50,7 @@ test("if the client's node dies after group 0, the leaders copy the library", ()
   scenario.until(() => librariesRevision(scenario.replica(leader)!.store) > 0);
   scenario.kill(node);
   scenario.pass(scenario.timeouts(8));
-  expect(versions(cluster, cluster.connect(leader))).toEqual(Array(3).fill('first:1'));
+  expect(versions(cluster, cluster.connect(leader))).toEqual(Array(3).fill('first'));
 });
 
 test('a change is UNCERTAIN if a group cannot follow, and that group gets it later', () => {
@@ -62,5 +62,5 @@ test('a change is UNCERTAIN if a group cannot follow, and that group gets it lat
   expect(client.ask(FIRST)[0]).toMatch(/^-UNCERTAIN/);
   scenario.start(leader);
   scenario.pass(scenario.timeouts(8));
-  expect(versions(cluster, client)).toEqual(Array(3).fill('first:1'));
+  expect(versions(cluster, client)).toEqual(Array(3).fill('first'));
 });

@@ -36,6 +36,14 @@ const counter = (version: string): KnownFunction => ({
   },
 });
 
+/** Stores which version of its library runs. */
+const versioned = (version: string): KnownFunction => ({
+  name: 'version',
+  flag: null,
+  source: `return redis.call('set', KEYS[1], '${version}')`,
+  run: ({ call, keys }) => call('SET', keys[0]!, version),
+});
+
 const COMMON: readonly KnownFunction[] = [
   ...scripts('call', 'pcall', 'unlock', 'raise', 'loop', 'longBetween'),
   { ...FAMILY.call, name: 'noWrites', flag: 'no-writes' },
@@ -57,8 +65,8 @@ function library(name: string, functions: readonly KnownFunction[]): KnownLibrar
 
 /** The first and the third cannot be loaded together. */
 export const LIBRARIES: readonly KnownLibrary[] = [
-  library('main', [...COMMON, counter('first'), ...scripts('move')]),
-  library('main', [counter('second'), ...COMMON]),
+  library('main', [...COMMON, counter('first'), ...scripts('move'), versioned('first')]),
+  library('main', [counter('second'), ...COMMON, versioned('second')]),
   library('side', scripts('move', 'stamp')),
   library('empty', []),
 ];

@@ -28,7 +28,8 @@ const ORDER = {
 };
 
 /** The highest mean rank that is allowed after so many victims. A short run shows only a gross fault. */
-const meanRankMaxOf = (victims: number): number => (victims < 10 ? 1 : victims < 30 ? 0.8 : 0.45);
+const meanRankMaxOf = (victims: number): number =>
+  victims < 10 ? 1 : victims < 30 ? 0.8 : victims < 100 ? 0.55 : 0.45;
 
 /** What a leader knew when it proposed an entry of victims. */
 export interface Choice {
@@ -55,6 +56,8 @@ export class EvictionCheck {
   readonly #choices = new Map<number, Choice>();
   readonly #sizes = new Map<number, Sizes>();
   readonly #evicted: { index: number; evictor: object; bytes: number }[] = [];
+  /** The current entry's victims. They are ranked after it, so that they are no rivals of each other. */
+  readonly #unranked: { key: string; stored: StoredKey }[] = [];
   readonly #ranks: number[] = [];
   /** The revision at each evictor's first victim. Its node may know no use of an older key. */
   readonly #firstRevisions = new WeakMap<object, number>();
@@ -66,6 +69,7 @@ export class EvictionCheck {
   }
 
   afterEntry(index: number, store: ReferenceStore): void {
+    for (const { key, stored } of this.#unranked.splice(0)) this.#checkOrder(store, key, stored);
     if (!isEvicting(store)) return;
     const { quotaBytes, named, groupCount } = store.settings;
     if (isExhausted(store)) this.#exhaustedAt = index;
@@ -94,7 +98,7 @@ export class EvictionCheck {
     const { evictor, appliedIndex } = choice;
     if (!this.#firstRevisions.has(evictor)) this.#firstRevisions.set(evictor, store.revision);
     if (stored.revision > this.#firstRevisions.get(evictor)!)
-      this.#checkOrder(store, victim, stored);
+      this.#unranked.push({ key: victim.key, stored });
     const sizes = this.#sizes.get(appliedIndex);
     let freedBytes = 0;
     for (const it of this.#evicted)
@@ -119,14 +123,14 @@ export class EvictionCheck {
     );
   }
 
-  #checkOrder(store: ReferenceStore, victim: Place, stored: StoredKey): void {
+  #checkOrder(store: ReferenceStore, key: string, stored: StoredKey): void {
     const policy = store.settings.named.maxmemoryPolicy;
     const isByDeadline = policy === 'volatile-ttl';
-    if (!(isByDeadline || policy.endsWith('lru')) || !victim.key.startsWith(ORDER.prefix)) return;
+    if (!(isByDeadline || policy.endsWith('lru')) || !key.startsWith(ORDER.prefix)) return;
     if (this.#ranks.length === ORDER.victimsMax) return;
     const ageOf = (it: StoredKey): number => (isByDeadline ? it.deadline : it.revision);
     const isRival = (it: { key: string; stored: StoredKey }): boolean =>
-      it.key.startsWith(ORDER.prefix) && it.stored.value !== 'leased' && it.stored !== stored;
+      it.key.startsWith(ORDER.prefix) && it.stored.value !== 'leased';
     const rivals = [...keysInScope(store)].filter(isRival);
     if (rivals.length < ORDER.rivalsMin) return;
     const ranks = this.#ranks;

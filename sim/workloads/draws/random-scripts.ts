@@ -128,7 +128,7 @@ function drawFunctionCommand(stream: Stream, setting: ScriptSetting): string[] {
   let like: Name;
   do {
     name = !setting.isWrite && stream.permille(700) ? 'noWrites' : stream.pick(FUNCTION_NAMES);
-    like = name === 'count' ? 'trace' : (name as Name);
+    like = name === 'count' || name === 'version' ? 'trace' : (name as Name);
   } while (!isAllowed(stream, setting, like));
   const command = setting.isWrite && !stream.permille(50) ? 'FCALL' : 'FCALL_RO';
   const spelled = stream.permille(100) ? name.toUpperCase() : name;

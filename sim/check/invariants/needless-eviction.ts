@@ -61,6 +61,8 @@ export class EvictionCheck {
   readonly #ranks: number[] = [];
   /** The revision at each evictor's first victim. Its node may know no use of an older key. */
   readonly #firstRevisions = new WeakMap<object, number>();
+  /** The last revision at which eviction was off. A store forgets all uses then. */
+  #uncountedRevision = 0;
   #exhaustedAt = 0;
 
   /** A refused proposal has the index of the entry before it, whose choice must stay. */
@@ -70,7 +72,10 @@ export class EvictionCheck {
 
   afterEntry(index: number, store: ReferenceStore): void {
     for (const { key, stored } of this.#unranked.splice(0)) this.#checkOrder(store, key, stored);
-    if (!isEvicting(store)) return;
+    if (!isEvicting(store)) {
+      this.#uncountedRevision = store.revision;
+      return;
+    }
     const { quotaBytes, named, groupCount } = store.settings;
     if (isExhausted(store)) this.#exhaustedAt = index;
     if (quotaBytes < QUOTA_BYTES_MIN) return;
@@ -97,7 +102,7 @@ export class EvictionCheck {
     if (choice?.term !== term) return;
     const { evictor, appliedIndex } = choice;
     if (!this.#firstRevisions.has(evictor)) this.#firstRevisions.set(evictor, store.revision);
-    if (stored.revision > this.#firstRevisions.get(evictor)!)
+    if (stored.revision > Math.max(this.#firstRevisions.get(evictor)!, this.#uncountedRevision))
       this.#unranked.push({ key: victim.key, stored });
     const sizes = this.#sizes.get(appliedIndex);
     let freedBytes = 0;

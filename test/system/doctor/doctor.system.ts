@@ -317,7 +317,7 @@ async function crampedUpgrade(machines: Machines): Promise<void> {
     Array.from({ length: 3000 }, (_, n) => ['HSET', `doc:${n}`, 'text', `word${n} common`]),
   );
   await kv('config', 'set', 'quota', `${Math.round(1.1 * (await limitOf('quota')).used)}`);
-  await kv('config', 'set', 'feature-level', '8');
+  await kv('config', 'set', 'feature-level', `${FEATURE_LEVEL_MAX}`);
   await expect(doctor, [
     ['REBUILD_WAITS', null, /index texts answers as at feature level 7/],
     ['QUOTA_NEARLY_FULL', null, /./],

@@ -43,7 +43,7 @@ function canDecide(cluster: Cluster, core: readonly NodeId[]): boolean {
       return found === undefined ? [] : [found.raft];
     });
     const best = rafts.find((raft) => !rafts.some((other) => isBetter(other, raft)));
-    if (best === undefined || !rafts.some(isFormed)) return false;
+    if (best === undefined || !rafts.some((raft) => isFormed(raft))) return false;
     const isInside = ({ id, store }: Member): boolean =>
       core.includes(id) && cluster.stores.get(id) === store;
     if (!isQuorum(currentConfiguration(best), isInside)) return false;

@@ -76,7 +76,9 @@ function stallOf(
   const rafts = serving.flatMap(({ groups }) => groups.find(({ id }) => id === group)?.raft ?? []);
   // After all nodes restart, they no longer know that the group had formed.
   const unformed =
-    group > 0 || rafts.some(isFormed) ? null : formationStall(cluster, core, group, rafts);
+    group > 0 || rafts.some((raft) => isFormed(raft))
+      ? null
+      : formationStall(cluster, core, group, rafts);
   if (unformed !== null) return unformed;
   const eligible = rafts.filter(isNamed);
   const winner = eligible.find((raft) => canWin(raft, rafts));

@@ -91,10 +91,10 @@ export function isVoteNeeded(state: RaftState): boolean {
  * configuration entry. No client command is accepted until that commits, so a majority of lost
  * disks can never look like a cluster that was never formed.
  */
-export function isFormed(state: RaftState): boolean {
+export function isFormed(state: RaftState, through: number = state.commitIndex): boolean {
   if (state.log.baseIndex > 1) return true;
   for (const { index } of state.configurations) {
-    if (index > 1 && index <= state.commitIndex) return true;
+    if (index > 1 && index <= through) return true;
   }
   return false;
 }

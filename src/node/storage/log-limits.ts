@@ -151,7 +151,9 @@ export function replayBytesMax(leastBytes: number, contentBytes: number): number
 export function maySnapshot(group: Group): boolean {
   if (group.rebuild !== null || group.install.incoming !== null || isTied(group)) return false;
   // A log compacted past entry 1 implies that every initial member has that entry.
-  return group.store.appliedIndex > 0 && isFormed(group.raft);
+  // The applied index decides, because a commit alone causes no housekeeping.
+  const { appliedIndex } = group.store;
+  return appliedIndex > 0 && isFormed(group.raft, appliedIndex);
 }
 
 /** Whether any group's last snapshot failed on a full disk. All groups share the log. */

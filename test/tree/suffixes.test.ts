@@ -19,7 +19,7 @@ const STARTERS = [
 ];
 /** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */
 const TOUCHES_PROCESS =
-  /\bvi\.(mock|doMock|stubGlobal)|\bprocess\.(on\b|once|memoryUsage)|\bsetDefault/;
+  /\bvi\.(mock|doMock|stubGlobal)|\bprocess\.(on\b|once|memoryUsage)|\bsetDefault|\bmock\.timers/;
 
 const isTestCode = (file: string): boolean => /^test\/|\/testing\//.test(file);
 

@@ -69,10 +69,10 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'deployment-files', seconds: [60, 60], run: 'scripts/deploy/lint.sh' },
   { name: 'helm-render', seconds: [15, 15] },
   { name: 'first-seed', seconds: [15, 15], run: `${SEEDS} --seeds 1..1`, list: 'test', tally: simulatorTally },
-  { name: 'simulator', seconds: [100, 1700], run: SEEDS, short: '--seeds 2..24', full: '--seeds 2..300', tally: simulatorTally },
+  { name: 'simulator', seconds: [130, 1100], run: SEEDS, short: '--seeds 2..24', full: '--seeds 2..300', tally: simulatorTally },
   // The recorded seed usually kills, so in the short size a second job would only run a needless one.
   // The two rows above run the passing seeds without a mutant.
-  { name: 'mutants', seconds: [550, 1870], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1 --passing 1..24', full: '--mutants gate --jobs 2 --passing 1..300', tally: mutantsTally },
+  { name: 'mutants', seconds: [220, 1870], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1 --passing 1..24', full: '--mutants gate --jobs 2 --passing 1..300', tally: mutantsTally },
   // The check vitest-long runs these scenarios without a mutant.
   { name: 'scenario-mutants', seconds: [510, 510], run: 'node scripts/scenarios/main.ts --only-mutants', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },

@@ -29,10 +29,10 @@ export class ModelKeys {
   /** The revision of each key's last write, also if the key is gone. */
   readonly #writtenAt = new Map<string, number>();
 
-  /** The table's seed decides the order of the fields and members in a reply. */
-  constructor({ clusterId, tableSeed, featureLevel }: Settings) {
+  /** The table's hash decides the order of the fields and members in a reply. */
+  constructor({ clusterId, tableSeed, hasOwnSecrets, featureLevel }: Settings) {
     const store = new ReferenceStore(
-      { ...DEFAULT_SETTINGS, clusterId, tableSeed, featureLevel },
+      { ...DEFAULT_SETTINGS, clusterId, tableSeed, hasOwnSecrets, featureLevel },
       0,
       0,
     );

@@ -61,7 +61,7 @@ export class EvictionCheck {
   readonly #ranks: number[] = [];
   /** The revision at each evictor's first victim. Its node may know no use of an older key. */
   readonly #firstRevisions = new WeakMap<object, number>();
-  /** The last revision at which eviction was off. A store forgets all uses then. */
+  /** The last revision without eviction or under LFU. A store does not know the order of the uses until then. */
   #uncountedRevision = 0;
   #exhaustedAt = 0;
 
@@ -72,10 +72,9 @@ export class EvictionCheck {
 
   afterEntry(index: number, store: ReferenceStore): void {
     for (const { key, stored } of this.#unranked.splice(0)) this.#checkOrder(store, key, stored);
-    if (!isEvicting(store)) {
-      this.#uncountedRevision = store.revision;
-      return;
-    }
+    const isByFrequency = store.settings.named.maxmemoryPolicy.endsWith('lfu');
+    if (!isEvicting(store) || isByFrequency) this.#uncountedRevision = store.revision;
+    if (!isEvicting(store)) return;
     const { quotaBytes, named, groupCount } = store.settings;
     if (isExhausted(store)) this.#exhaustedAt = index;
     if (quotaBytes < QUOTA_BYTES_MIN) return;

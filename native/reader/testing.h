@@ -80,6 +80,7 @@ class Core final {
                         place_of(regions_),
                         kUnitShift,
                         0,
+                        0,
                         0};
     shared.end_ms = end_ms;
     shared.wall_offset_ms = wall_offset_ms() + wall_error_ms;

@@ -104,7 +104,9 @@ export function memoryTests(site: Site): void {
       const indexes = page.getByLabel('Table of the largest search indexes');
       await indexes.getByRole('row', { name: /^people [\d.]+ (Ki)?B$/ }).waitFor();
       const data = page.getByLabel('Table of the data in memory and on disk');
-      await data.getByRole('row', { name: /^2 \w+, .* [\d.]+ MiB [\d.]+ ([KM]i)?B 0 B 0 B/ }).waitFor();
+      await data
+        .getByRole('row', { name: /^2 \w+, .* [\d.]+ MiB [\d.]+ ([KM]i)?B 0 B 0 B/ })
+        .waitFor();
       await indexes.getByRole('link', { name: 'people' }).click();
       await see(page, '800 matches');
     });

@@ -54,7 +54,7 @@ export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, sou
 /** Where the workloads put a wrong number of keys before real keys. */
 const COUNT_AT: Readonly<Record<string, number>> = { LMPOP: 1, BLMPOP: 2, SINTERCARD: 1 };
 
-/** The workloads' keys and channels start with a tag or a spread prefix, and so do the patterns of SORT. */
+/** The workloads' keys and channels start with a tag, and so do the patterns of SORT. Scenarios also use `cache:1`. */
 function keysIn(words: readonly string[], level: number): string[] {
   if (words[0]!.endsWith('PUBLISH')) return [];
   if (words[0]!.startsWith('SORT') && words.some((word) => word.includes('*'))) {
@@ -66,7 +66,7 @@ function keysIn(words: readonly string[], level: number): string[] {
   // Below level 6, CLAIM is no option, so no keys are found behind it.
   if (level < SINCE.redis8 && words[0]!.startsWith('XREAD') && words.includes('CLAIM')) return [];
   const at = COUNT_AT[words[0]!];
-  if (at === undefined) return words.filter((word) => /^(\{[a-z]\}|cache:)/.test(word));
+  if (at === undefined) return words.filter((word) => /^(\{[a-z]\}|cache:\d)/.test(word));
   const end = at + 1 + Number(words[at]);
   return end <= words.length ? words.slice(at + 1, end) : [];
 }

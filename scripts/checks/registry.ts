@@ -55,7 +55,7 @@ const SOURCES = rows({ list: 'test', turn: 'shared' }, [
 // biome-ignore format: a table
 const UNIT_TESTS = rows({}, [
   { name: 'vitest-quick', seconds: [90, 90], run: 'vitest run --project quick', list: 'test' },
-  { name: 'vitest-real', seconds: [330, 330], run: 'vitest run --project real --project isolated' },
+  { name: 'vitest-real', seconds: [400, 400], run: 'vitest run --project real --project isolated' },
   { name: 'vitest-tools', seconds: [170, 170], run: 'vitest run --project tool', share: 3 },
 ]);
 
@@ -109,8 +109,8 @@ const SEARCHES = rows({ list: 'full' }, [
 // biome-ignore format: a table
 const SYSTEM_TESTS = rows({}, [
   { name: 'integration', seconds: [360, 400], large: '' },
-  { name: 'redis', seconds: [210, 320], searchSeconds: 100 },
-  { name: 'redelivery', seconds: [30, 450], large: '' },
+  { name: 'redis', seconds: [140, 320], searchSeconds: 100 },
+  { name: 'redelivery', seconds: [30, 700], large: '' },
   { name: 'memory-limit', seconds: [40, 300], large: '' },
   { name: 'logins', seconds: [25, 40] },
 

@@ -121,11 +121,13 @@ describe('an invalid command line exits with 2', () => {
   });
 });
 
-test('the short list of mutants expects every set of checkers that the full list does, once, and again for reads', () => {
+test('the short list of mutants expects every set of checkers that the full list does, once, and again for reads and dense seeds', () => {
   const checkersOf = (list: string): string[] => {
     const { task } = parseRequest(['--mutants', list, '--seeds', '1..2']);
     const mutants = task.kind === 'mutants' ? task.mutants : [];
-    return mutants.map(({ world, expected }) => `${world === 'reads' ? world : ''} ${expected}`);
+    return mutants.map(
+      ({ world, expected }) => `${world === 'reads' || world === 'dense' ? world : ''} ${expected}`,
+    );
   };
   const full = checkersOf('gate');
   expect(checkersOf('short')).toEqual([...new Set(full)]);

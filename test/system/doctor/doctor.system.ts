@@ -304,8 +304,11 @@ async function crampedUpgrade(machines: Machines): Promise<void> {
     const [, used, limit] = new RegExp(`apex_limit_${name}:used=(\\d+),limit=(\\d+)`).exec(info)!;
     return { used: Number(used), ratio: Number(used) / Number(limit) };
   };
-  for (let n = 0; (await limitOf('memory')).ratio < 0.82; n++)
+  for (let n = 0; (await limitOf('memory')).ratio < 0.82; n++) {
     await link.call('SETRANGE', `job:${n}`, '2000000', 'x');
+    // The node measures its memory only at intervals, so a quick loop would overshoot.
+    await eventually(async () => assert.ok((await limitOf('memory')).used >= (n + 1) * 2_000_000));
+  }
   await expect(doctor, [
     ['MEMORY_NEARLY_FULL', 15, /must stay in memory takes 8\d %/],
     ['LEVEL_LOW', null, /level is 7/],

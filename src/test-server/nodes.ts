@@ -263,7 +263,7 @@ export class Nodes {
     const named = { ...INITIAL_NAMED, spreadPrefixes: this.#options.spreadPrefixes };
     return {
       ...NODE_DEFAULTS,
-      // Its controls are open to whoever reaches it, and it warns of that.
+      // Its controls are open to any client that reaches it, and it warns of that.
       isProtected: false,
       id,
       ids,

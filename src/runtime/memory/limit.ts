@@ -34,7 +34,7 @@ const VERSION_2 = {
 /** A missing file and the word `max` mean that there is no limit. */
 const limitIn = (text = ''): number => Number.parseInt(text, 10) || Number.POSITIVE_INFINITY;
 
-/** The cgroup of this process and its ancestors. It reads their limits anew each time, because they can change. */
+/** The cgroup of this process and its ancestors. It reads their limits again each time, because they can change. */
 export class Cgroups {
   readonly #read: Read;
   readonly #files: typeof VERSION_1;

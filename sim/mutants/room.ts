@@ -25,8 +25,8 @@ export const ROOM_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/values/step.ts',
-        find: 'memory.isBlocked = memory.isDiskFull &&',
-        replace: 'memory.isBlocked = false &&',
+        find: "? 'blocked' : 'disk-full'",
+        replace: "? 'disk-full' : 'disk-full'",
       },
     ],
   },

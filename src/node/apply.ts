@@ -48,6 +48,7 @@ import { resumeJob, stepStore } from './requests/store-jobs.ts';
 import { awaitsRecord } from './script-effects/follower.ts';
 import { endEffects } from './script-effects/step.ts';
 import type { NodeState } from './state.ts';
+import { mustWaitForSpill } from './storage/memory-room.ts';
 import { addWork, readWork } from './storage/replay-work.ts';
 import { awaitsValues } from './values/prefetch.ts';
 
@@ -81,7 +82,8 @@ export function applyCommitted(node: NodeState): void {
   // A long entry, or the replay of many, may be filling the memory faster than its periodic check.
   const isHeavy = storeBudget.spent >= storeBudget.limit;
   if (isHeavy) node.values.isUrgent = true;
-  if (isHeavy || (node.pausedJob !== null && node.values.isActive)) requestHousekeeping(node);
+  if (isHeavy || (node.pausedJob !== null && node.space.memory.spill !== 'off'))
+    requestHousekeeping(node);
   if (isApplying) notePart(node, 'apply', since);
 }
 
@@ -92,8 +94,8 @@ export function hasStoreWork(node: NodeState): boolean {
 }
 
 /** Whether a paused entry waits until values have left memory (rule 9). */
-export const awaitsSpill = ({ values, pausedJob }: NodeState): boolean =>
-  values.isBehind && pausedJob?.group.store.paused?.isBetweenCommands === true;
+export const awaitsSpill = ({ space, pausedJob }: NodeState): boolean =>
+  mustWaitForSpill(space.memory) && pausedJob?.group.store.paused?.isBetweenCommands === true;
 
 /** Whether the paused job waits for a damaged value (rule 10). */
 export const awaitsRepair = ({ pausedJob }: NodeState): boolean =>
@@ -104,8 +106,9 @@ function hasJob(node: NodeState, group: Group): boolean {
   const { appliedIndex, slab } = group.store;
   const isBehind = appliedIndex < group.applyThrough;
   const isDue = isBehind && (node.now >= group.effects.waitUntil || !awaitsRecord(node, group));
-  const { values } = node;
-  const mayApply = isDue && !(values.isActive && (values.isBehind || awaitsValues(node, group)));
+  const { spill } = node.space.memory;
+  const isHeldBack = spill === 'behind' || spill === 'blocked';
+  const mayApply = isDue && (spill === 'off' || !(isHeldBack || awaitsValues(node, group)));
   const isOpen = mayApply && !slab.cold.isChecking;
   if (isOpen && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
     return true;

@@ -86,7 +86,7 @@ export function nodeDeadline(node: NodeState): Millis {
     node.usesWatch ? watchDeadline(node) : NEVER,
     node.etcd === null ? NEVER : etcdDeadline(node),
     node.stopping === null ? NEVER : stoppingDeadline(node),
-    node.values.isActive && (phase === 'serving' || phase === 'loading')
+    node.space.memory.spill !== 'off' && (phase === 'serving' || phase === 'loading')
       ? valuesDeadline(node)
       : NEVER,
     node.connections.sender.deadline,

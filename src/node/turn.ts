@@ -104,7 +104,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (node.records.length > 0) persistRecords(node); // one WAL append for all groups
 
   // Apply what is committed.
-  if (node.values.isActive) prefetchLogged(node); // read the cold values that entries will need
+  if (node.space.memory.spill !== 'off') prefetchLogged(node); // read the entries' cold values
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
   if (!node.isHousekeeping) checkGrowth(node); // a longer log may need a snapshot, or slower writers
   if (node.isHousekeeping) {

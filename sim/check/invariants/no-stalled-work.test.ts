@@ -34,7 +34,8 @@ function setup() {
     groups: [group],
     routes,
     records: [],
-    values: { isBehind: false, reads: new Map() },
+    space: { memory: { spill: 'off' } },
+    values: { reads: new Map() },
     now: 100,
   };
   const stalledWork = new StalledWorkCheck();

@@ -41,8 +41,8 @@ function awaitsRead({ groups }: NodeState, { store, raft, logReads }: Group): bo
 
 /** The disk's completion of a batch of values, or of a read of one, causes a turn. A full disk is polled, and a repair has a timer. */
 const awaitsValueFile = (node: NodeState, group: Group): boolean =>
-  (node.values.isBehind && node.values.batches > 0) ||
-  node.space.memory.isBlocked ||
+  (node.space.memory.spill === 'behind' && node.values.batches > 0) ||
+  node.space.memory.spill === 'blocked' ||
   awaitsValues(node, group) ||
   ((awaitsRepair(node) || group.store.slab.cold.isChecking) && nodeDeadline(node) < NEVER);
 

@@ -9,6 +9,7 @@
  *
  * A store counts as too large only if both its reckoned size and its real memory are.
  */
+
 import { ceilingsAt } from '../../../src/core/ceilings.ts';
 import { memoryBytesOf } from '../../../src/core/engine/table/footprint.ts';
 import { hotBytes, pinnedBytes } from '../../../src/core/engine/totals.ts';
@@ -16,6 +17,7 @@ import { entryIndex, entryTerm } from '../../../src/core/entry.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
+import { isDiskFull } from '../../../src/node/storage/memory-room.ts';
 import { violate } from '../online/violate.ts';
 
 /** The reserve is an eighth of the limit, and so is what a cache may have before it evicts. Free slots make up the rest. */
@@ -79,10 +81,12 @@ export class StoreSizeCheck {
   /** Rule 2. */
   afterTurn(node: NodeState): void {
     const { config, groups, now, space } = node;
-    const { fullBytes, isDiskFull } = space.memory;
+    const { fullBytes } = space.memory;
     this.#hasSeenLimit ||= fullBytes < Number.MAX_SAFE_INTEGER;
     const bytesMax = fullBytes + Math.min(fullBytes, config.requestMemoryBytes) + SLACK_BYTES;
-    const bytes = isDiskFull ? groups.reduce((sum, { store }) => sum + memoryBytesOf(store), 0) : 0;
+    const bytes = isDiskFull(space.memory)
+      ? groups.reduce((sum, { store }) => sum + memoryBytesOf(store), 0)
+      : 0;
     if (bytes <= bytesMax) return void this.#blocked.delete(node);
     const known = this.#blocked.get(node) ?? { since: now, applied: null };
     this.#blocked.set(node, known);

@@ -111,7 +111,7 @@ function largestOf({ valueBytes, count }: ResultLane): number {
 function checkWaiting(node: NodeState): void {
   const { config, connections, pausedJob, now } = node;
   // The completion of a batch causes a turn, and a full disk is polled.
-  const isPolling = node.space.memory.isBlocked && nodeDeadline(node) < NEVER;
+  const isPolling = node.space.memory.spill === 'blocked' && nodeDeadline(node) < NEVER;
   const awaitsDisk =
     (awaitsSpill(node) && (node.values.batches > 0 || isPolling)) || awaitsRepair(node);
   if (pausedJob !== null && !awaitsDisk && nodeDeadline(node) > now) {

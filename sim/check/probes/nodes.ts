@@ -65,7 +65,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
   }
   observeReads(state, seen, probes);
   observeScripts(state, seen, probes);
-  if (state.values.isActive) observeValues(state, probes);
+  if (state.space.memory.spill !== 'off') observeValues(state, probes);
   const { reads } = storeOut;
   for (let row = 0; row < reads.count; row++) probes.sometimes('answer-short', reads.isShort(row));
   if (swim !== null && swim.counters.refutations !== seen.refutations) {
@@ -77,7 +77,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     probes.sometimes('log-full', seen.isSlowing);
   }
   probes.sometimes('follower-short-of-room', space.shortUntil.size > 0);
-  probes.sometimes('blocked-by-disk', space.memory.isBlocked);
+  probes.sometimes('blocked-by-disk', space.memory.spill === 'blocked');
   probes.sometimes(
     'ceiling-refused',
     state.groups.some(({ store }) => store.ceilings.memoryRefusals > 0),

@@ -206,7 +206,8 @@ function routeTo(
   given: RoutedRequest,
   mayWait = true,
 ) {
-  if (node.values.isActive && mayWait && holdForValues(node, route, connection, given)) return;
+  if (node.space.memory.spill !== 'off' && mayWait && holdForValues(node, route, connection, given))
+    return;
   const mayCount =
     node.usesPubSub && isCommandList(given.operation) && mayRunScript(node, connection, given.slot);
   const request = mayCount ? withSubscriberCounts(node, route, given) : given;

@@ -165,7 +165,7 @@ export function hasVoteSpace(node: StorageView, bytes: number): boolean {
  * counts, because snapshots need it too.
  */
 function isSpaceGuaranteed(node: LogSpaceView, bytes: number): boolean {
-  if (node.space.memory.isBlocked) return false;
+  if (node.space.memory.spill === 'blocked') return false;
   const { segmentBytes } = node.config;
   const neededBytes = reservedBytes(node) + bytes + (segmentBytes * 3) / 8;
   if (neededBytes <= writableBytes(node.wal!)) return true;

@@ -39,7 +39,7 @@ export const MEMORY = { AMPLE: 0, SHORT: 1, FULL: 2, OVERFULL: 3 } as const;
 /** Values leave memory above this share of the size at which the node is full. */
 export const BUDGET_SHARE = 3 / 4;
 const MARGIN_SHARE = 16;
-/** Stores that are this small do not explain a machine's lack of memory, so rule 5 spares them. */
+/** Stores this small do not explain a machine's lack of memory, so it does not make them full. */
 const SMALL_BYTES = 32 * 2 ** 20;
 const REPORT_MS = 500;
 const REPORT_VALID_MS = 2000;
@@ -49,23 +49,39 @@ interface HeardReport extends MemoryReport {
   readonly until: Millis;
 }
 
+/**
+ * How the moving of values to disk stands. values/step.ts sets it.
+ *
+ *   off        The data is far below the budget, and no store has a value file.
+ *   ready      Values can leave memory, and do so while the stores are above their budget.
+ *   far-over   The stores are far above it, so an entry pauses after each command.
+ *   behind     They are far above it, and values are leaving. Entries and loads of snapshots wait for that.
+ *   exhausted  The stores are above their budget, and none has more values that can leave.
+ *   disk-full  The disk takes no more values, and the stores go on growing (rule 7).
+ *   blocked    They have used up their memory too. Entries and loads wait until the disk has room.
+ */
+export type SpillState =
+  'off' | 'ready' | 'far-over' | 'behind' | 'exhausted' | 'disk-full' | 'blocked';
+
+export const isDiskFull = ({ spill }: MemoryRoom): boolean =>
+  spill === 'disk-full' || spill === 'blocked';
+
+export const mustWaitForSpill = ({ spill }: MemoryRoom): boolean =>
+  spill === 'behind' || spill === 'blocked';
+
 export class MemoryRoom {
   level: number = MEMORY.AMPLE;
   /** The highest level among this node and the reports. */
   worstLevel: number = MEMORY.AMPLE;
   /** The memory of the stores at the last poll. */
   usedBytes = 0;
-  /** The size at which the node is full. Only rule 5 puts it below the configured one. */
+  /** The size at which the node is full. It is below the configured one only if the machine ran out of memory first. */
   fullBytes: number;
   /** Values leave memory while the stores have more than this, as `memoryUseOf` counts them. */
   budgetBytes: number;
   /** The size at which the node is overfull. A hash table grows in steps, so the margin starts after the step. */
   overfullBytes = 0;
-  /** Moving values to the disk can still bring the stores down to their budget (rule 6). */
-  canShrink = false;
-  /** The disk takes no more values, and the stores wait for it (rule 7). values/step.ts sets both. */
-  isDiskFull = false;
-  isBlocked = false;
+  spill: SpillState = 'off';
   /** The pinned bytes of all stores with which the node would be full, and the margin at that size. */
   capacityBytes: number;
   marginBytes = 0;
@@ -80,7 +96,7 @@ export class MemoryRoom {
   }
 }
 
-/** Call it at intervals. */
+/** Measures the stores, sets the node's level of memory, and reports it. Call it at intervals. */
 export function watchMemory(node: StorageView): void {
   const { config, now } = node;
   const { memory } = node.space;
@@ -104,8 +120,9 @@ export function watchMemory(node: StorageView): void {
   memory.budgetBytes = Math.max(0, Math.min(config.storeMemoryBytesMax, budgetBytes));
   const before = memory.level;
   if (before < MEMORY.FULL) memory.overfullBytes = memory.usedBytes + marginBytes;
-  const lentBytes = memory.canShrink ? Math.max(config.requestMemoryBytes, leavingBytes) : 0;
-  memory.level = memory.isDiskFull ? MEMORY.AMPLE : levelOf(memory, marginBytes, lentBytes);
+  const canShrink = ['ready', 'far-over', 'behind'].includes(memory.spill);
+  const lentBytes = canShrink ? Math.max(config.requestMemoryBytes, leavingBytes) : 0;
+  memory.level = isDiskFull(memory) ? MEMORY.AMPLE : levelOf(memory, marginBytes, lentBytes);
   memory.worstLevel = memory.level;
   for (const [id, { until, level }] of memory.reports) {
     if (now >= until) memory.reports.delete(id);

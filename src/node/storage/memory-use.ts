@@ -2,6 +2,7 @@
 import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
 import { coldBytes } from '../../core/engine/totals.ts';
 import type { CommonView } from '../common.ts';
+import type { StorageFields } from './view.ts';
 
 export interface MemoryUse {
   /** The records, hash slots and expiry heaps of all stores. `storeMemoryBytesMax` limits this figure. */
@@ -34,7 +35,10 @@ const NOTHING = {
   lostValues: 0,
 };
 
-export function memoryUseOf({ groups }: CommonView): MemoryUse {
+export function memoryUseOf({
+  groups,
+  space,
+}: CommonView & Pick<StorageFields, 'space'>): MemoryUse {
   const use = { ...NOTHING };
   for (const { store } of groups) {
     const { cold } = store.slab;
@@ -47,6 +51,7 @@ export function memoryUseOf({ groups }: CommonView): MemoryUse {
     use.damagedFiles += cold.damagedFiles;
     use.lostValues += cold.lost;
   }
-  const isStuck = groups.every(({ store }) => store.slab.cold.isStuck);
-  return { ...use, isExhausted: isStuck && use.memoryBytes > 0 };
+  const { spill, budgetBytes } = space.memory;
+  const lacksDisk = spill === 'blocked' || (spill === 'disk-full' && use.memoryBytes > budgetBytes);
+  return { ...use, isExhausted: spill === 'exhausted' || lacksDisk };
 }

@@ -16,7 +16,7 @@ import { encodeRoom, type RoomReport } from '../../core/repair/room-report.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { REPORT_VALID_MS, spareDiskBytes } from './disk-space.ts';
-import { lentBytesOf, spareMemoryBytes } from './memory-room.ts';
+import { isDiskFull, lentBytesOf, spareMemoryBytes } from './memory-room.ts';
 import type { Room } from './room.ts';
 import type { LogSpaceView, StorageView } from './view.ts';
 
@@ -64,7 +64,7 @@ export function reportRoom(node: StorageView): void {
     if (!hasCapability(store, SINCE.ceilings) || group.rebuild !== null || store.loading !== null)
       continue;
     const own = ownRoom(node, group);
-    const report = node.space.memory.isDiskFull ? { ...own, ...NO_LIMIT } : own;
+    const report = isDiskFull(node.space.memory) ? { ...own, ...NO_LIMIT } : own;
     const { sent } = room;
     const isFresh = sent?.term === term && node.now - sent.at < REPORT_MS;
     if (

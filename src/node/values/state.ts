@@ -84,12 +84,12 @@ export class Replica {
   /** The batch that is being filled, and those that are being written or adopted. */
   open: Batch | null = null;
   readonly sealed = new Set<Batch>();
-  /** The hand's lap: what it had to free when it began, what it has taken, and its visits. */
+  /** The current scan of the table for old values: the bytes that it must free, those it has freed, and the records visited. */
   lap = { neededBytes: 0, takenBytes: 0, visits: 0 };
-  /** The last lap has taken less than was needed. The next one begins no sooner than `lapAt`. */
+  /** The last scan has freed less than was needed. The next one begins no sooner than `lapAt`. */
   isExhausted = false;
   lapAt = 0;
-  /** The least bytes of large values that the store has had in memory since that lap. */
+  /** The least bytes of large values that the store has had in memory since its last scan. */
   restingBytes = 0;
   /** A task is reading one of its files from start to end, or removing some. */
   isSweeping = false;
@@ -135,9 +135,7 @@ export class ValueWork {
   leavingBytes = 0;
   /** After a batch could not be written, no other is tried before this time. */
   retryAt = 0;
-  /** The stores are near their budget, or have value files. */
-  isActive = false;
-  /** Values are leaving, so the next turn must come at once. */
+  /** Some work on values can go on at once, so the next turn must not wait for a timer. */
   isUrgent = false;
   /** The damaged values that were found, those of them that the scrub has found, and those that were repaired. */
   damageFindings = 0;
@@ -150,9 +148,7 @@ export class ValueWork {
   readonly readNow = { at: 0, bytes: 0 };
   /** The pops that a sole member has admitted and not applied yet: their entries, their keys and their cells. */
   readonly takes = new WeakMap<StoreState, { index: number; name: string; count: number }[]>();
-  /** The stores are far above their budget while values leave. Entries and loads wait meanwhile. */
-  isBehind = false;
-  /** Completed reads of snapshots that are being loaded, which wait for that. */
+  /** Completed reads of snapshots that are being loaded. They wait until enough values have left memory. */
   heldLoads: { readonly group: number; readonly completion: DiskCompletion }[] = [];
   exportCount = 0;
   /** The prefetches that are being read, by ticket, those that have ended, and the bytes of both. */

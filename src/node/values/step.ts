@@ -19,7 +19,7 @@ import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import { snapshotsCompleted } from '../snapshots/snapshots.ts';
-import { lentBytesOf } from '../storage/memory-room.ts';
+import { lentBytesOf, mustWaitForSpill, type SpillState } from '../storage/memory-room.ts';
 import { guardWrites } from './admission.ts';
 import { checkMarkedFiles } from './damage.ts';
 import { serveExports } from './exports.ts';
@@ -37,7 +37,7 @@ const REVIEW_SLICES = 10;
 /** Hash slots and expiry heaps take less than three times the memory of their records. */
 const MEMORY_PER_HELD_MAX = 4;
 
-/** A slab must also stay well within its addresses. */
+/** The memory above which values leave. It also keeps a store well below the most that it can address. */
 const budgetOf = ({ space }: ValuesView): number =>
   Math.min(space.memory.budgetBytes, (ALLOCATED_BYTES_MAX * 3) / 4);
 
@@ -46,30 +46,28 @@ export function moveValues(node: ValuesView): void {
   if (phase !== 'serving' && phase !== 'loading') return;
   const isSlice = now >= values.sliceAt;
   if (isSlice) values.sliceAt = now + config.reclaimMs;
-  const isInEntry = values.isActive && node.pausedJob !== null;
+  const { memory } = node.space;
+  const isInEntry = memory.spill !== 'off' && node.pausedJob !== null;
   if (!isSlice && !isInEntry && !values.isUrgent && values.tasks.length === 0) return;
   if (values.tasks.length > 0) resumeTasks(node, isSlice);
   values.isUrgent = false;
-  values.isBehind = false;
-  const { memory } = node.space;
-  memory.canShrink = false;
-  memory.isDiskFull = false;
-  memory.isBlocked = false;
-  values.isActive =
-    isInUse(node) ||
+  const hasWork =
     values.tasks.length + values.heldLoads.length + values.held.size + values.prefetchedBytes > 0;
-  if (values.isActive && node.failure === null) {
+  if (!hasWork && !isInUse(node)) memory.spill = 'off';
+  else if (node.failure === null) {
     const replicas = [
       ...node.groups.map(({ store, files }) => replicaOf(node, store, files)),
       ...node.loading.map(({ storeState, files }) => replicaOf(node, storeState, files)),
     ];
-    keepBudget(node, replicas);
+    memory.spill = keepBudget(node, replicas);
+    const mustLeave = memory.spill === 'far-over' || mustWaitForSpill(memory);
+    for (const { store } of replicas) store.slab.cold.mustLeave = mustLeave;
     if (phase === 'serving') for (const group of node.groups) tendDamage(node, group);
     // A review that finds an entry paused stays due, or long entries would keep dead files for ever.
     if (now >= values.reviewAt && node.pausedJob === null) review(node);
   }
   values.isUrgent ||= values.tasks.some((task) => task.waitsFor === 'next-turn' && mayResume(task));
-  if (values.isBehind || values.heldLoads.length === 0) return;
+  if (values.heldLoads.length === 0 || mustWaitForSpill(memory)) return;
   values.isUrgent = true;
   for (const { group, completion } of values.heldLoads.splice(0)) {
     snapshotsCompleted(node, group, completion);
@@ -87,7 +85,8 @@ function isInUse(node: ValuesView): boolean {
   return node.ports.values != null && MEMORY_PER_HELD_MAX * heldBytes > budgetOf(node);
 }
 
-function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
+/** Moves values out of one store if the node is above its budget, and returns the state after that. */
+function keepBudget(node: ValuesView, replicas: readonly Replica[]): SpillState {
   const { values, config } = node;
   const { memory } = node.space;
   const usedBytes = replicas.reduce((sum, { store }) => sum + memoryBytesOf(store), 0);
@@ -99,32 +98,30 @@ function keepBudget(node: ValuesView, replicas: readonly Replica[]): void {
   }
   const canLeave = node.ports.values != null && hasRoomForValues(node);
   const excessBytes = overBytes - values.leavingBytes;
-  const [giver] = replicas.filter((replica) => mayGather(node, replica)).sort(inOrderOfGiving);
-  if (excessBytes > 0 && canLeave && giver !== undefined) {
-    values.isUrgent = spillSome(node, giver, excessBytes);
+  const [source] = replicas.filter((replica) => mayGather(node, replica)).sort(inOrderOfSpilling);
+  if (excessBytes > 0 && canLeave && source !== undefined) {
+    values.isUrgent = spillSome(node, source, excessBytes);
   }
   for (const replica of replicas) {
     const { store } = replica;
     const { cold } = store.slab;
-    // A batch stays open only while the hand or a sweep is about to add to it.
-    if (!(replica === giver && values.isUrgent) && !replica.isSweeping) sealBatch(node, replica);
+    // A batch stays open only while the scan for old values or the emptying of a file is about to add to it.
+    if (!(replica === source && values.isUrgent) && !replica.isSweeping) sealBatch(node, replica);
     if (overBytes <= 0) replica.isExhausted = false;
-    cold.isStuck = overBytes > 0 && (replica.isExhausted || !canLeave);
     if (cold.wanted.length === 0 || store.paused !== null) continue;
     if (isFarOver) cold.takeWanted();
     else stepStore(node, store, { kind: 'restore-wanted' });
   }
-  const isLeaving = values.batches > 0 || values.isUrgent;
-  const hasMore = !replicas.every(({ isExhausted }) => isExhausted);
-  memory.canShrink = canLeave && hasMore;
-  memory.isDiskFull = node.ports.values != null && !canLeave;
-  memory.isBlocked = memory.isDiskFull && usedBytes > memory.fullBytes + lentBytesOf(node);
-  values.isBehind = memory.isBlocked || (isFarOver && isLeaving && hasMore);
-  const mustLeave = memory.isBlocked || (isFarOver && memory.canShrink);
-  for (const { store } of replicas) store.slab.cold.mustLeave = mustLeave;
+  if (node.ports.values == null) return 'exhausted';
+  if (!canLeave) {
+    return usedBytes > memory.fullBytes + lentBytesOf(node) ? 'blocked' : 'disk-full';
+  }
+  if (replicas.every(({ isExhausted }) => isExhausted)) return 'exhausted';
+  if (!isFarOver) return 'ready';
+  return values.batches > 0 || values.isUrgent ? 'behind' : 'far-over';
 }
 
-/** No ceiling bounds the values that can leave. So an exhausted hand ends its rest once `bytesMax` of them have arrived. */
+/** Nothing limits how many large values arrive. So an exhausted store is scanned again once it has `bytesMax` of new ones. */
 function noteNewValues(replica: Replica, bytesMax: number | null): void {
   const bytes = hotBytes(replica.store);
   replica.restingBytes = Math.min(replica.restingBytes, bytes);
@@ -133,8 +130,8 @@ function noteNewValues(replica: Replica, bytesMax: number | null): void {
   replica.lapAt = 0;
 }
 
-/** Exhausted stores come last and take turns, or a large store of small keys would keep all others from giving. */
-const inOrderOfGiving = (left: Replica, right: Replica): number =>
+/** The largest store spills first. Exhausted ones come last and take turns, or a large store of small keys would stop the others from spilling. */
+const inOrderOfSpilling = (left: Replica, right: Replica): number =>
   Number(left.isExhausted) - Number(right.isExhausted) ||
   (left.isExhausted
     ? left.lapAt - right.lapAt
@@ -159,10 +156,10 @@ function review(node: ValuesView): void {
   }
 }
 
-/** Passes a completion on to the snapshots, but holds back a load that would outrun the leaving values. */
+/** Passes a completion on to the snapshots, but holds back a load while values must leave memory first. */
 export function paceLoad(node: ValuesView, group: number, completion: DiskCompletion): void {
   const { values, loading } = node;
-  if (values.isBehind) {
+  if (mustWaitForSpill(node.space.memory)) {
     const booting = loading.find(({ recovered }) => recovered.group === group);
     const files = (booting ?? findGroup(node, group as GroupId))?.files;
     if (files?.pending.get(completion.ticket)?.kind === 'load') {
@@ -173,7 +170,7 @@ export function paceLoad(node: ValuesView, group: number, completion: DiskComple
   snapshotsCompleted(node, group, completion);
 }
 
-/** While the work is active, it needs turns even if the node is idle. */
+/** When the work on values needs its next turn, even if the node is idle. */
 export function valuesDeadline({ values, now }: ValuesView): number {
   let earliest = values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt);
   for (const [first] of values.held.values()) earliest = Math.min(earliest, first!.until);

@@ -111,12 +111,10 @@ export class ColdValues {
   blockingReads = 0;
   /** The blobs that cursors have borrowed since they last had to drop their copies. */
   blobBytes = 0;
-  /** The store's owner keeps these four. Its running tasks on the files, and whether they must end. */
+  /** The number of tasks that the store's owner runs on the files, and whether they must end. */
   tasks = 0;
   isClosing = false;
-  /** The store is above its budget, and nothing more can leave. */
-  isStuck = false;
-  /** The node is far above its budget, and values can still leave. */
+  /** The owner sets this while memory is far above its budget. An entry then pauses after each command. */
   mustLeave = false;
   /** The damaged values by `idOfPlace`, the oldest first. */
   readonly damaged = new Map<number, Damage>();

@@ -484,8 +484,7 @@ export class Cluster {
     this.#online.onDisk(self, recovery.groups);
     // A directed test may have damaged snapshots without the atlas.
     if (!this.isAtlasComplete) return;
-    const proved = this.#proved.get(node) ?? new Set();
-    this.#proved.set(node, proved);
+    const proved = this.#proved.getOrInsertComputed(node, () => new Set());
     const disk = this.world.disk(config.id);
     const filesCalled = (name: string) => disk.durableFiles(name);
     checkSnapshots(recovery.groups, groups, { filesCalled, proved });

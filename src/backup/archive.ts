@@ -106,7 +106,7 @@ export async function readArchives(
 ): Promise<Archive[]> {
   const archives = new Map<string, Archive>();
   const archiveOf = (id: string): Archive =>
-    archives.get(id) ?? archives.set(id, newArchive(place, id)).get(id)!;
+    archives.getOrInsertComputed(id, () => newArchive(place, id));
   const note = (found: Unreadable | null): null => {
     if (found !== null) archiveOf(idInName(found.name)).unreadable.push(found);
     return null;

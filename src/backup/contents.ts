@@ -80,8 +80,7 @@ export function leasedAmong(state: StoreState, records: Iterable<RecordView>) {
     const { cells } = opened(record);
     for (let has = cells.seek(0); has; has = cells.next()) {
       const revision = revisionIn(cells.value);
-      const names = namesByRevision.get(revision) ?? new Set();
-      namesByRevision.set(revision, names.add(latin1(viewOf(cells.key))));
+      namesByRevision.getOrInsertComputed(revision, () => new Set()).add(latin1(viewOf(cells.key)));
     }
   }
   return (record: RecordView): boolean => {

@@ -53,8 +53,7 @@ const NAMED = new WeakMap<Progress, Set<string>>();
 
 /** Reports each lost value of the wanted keys as a gap. */
 export function nameLost(state: StoreState, progress: Progress, wants: KeyFilter | null = null) {
-  const named = NAMED.get(progress) ?? new Set();
-  NAMED.set(progress, named);
+  const named = NAMED.getOrInsertComputed(progress, () => new Set());
   for (const { id, owner } of lostIn(state)) {
     const name = `${id.database} ${Buffer.from(id.key).toString('hex')} ${state.config.group}`;
     if (named.has(name) || wants?.(owner.database, owner.key, 0, owner.key.length) === false)

@@ -104,8 +104,7 @@ export async function httpBegin(
   let wasSent = false;
   const connected = (): void => {
     wasSent = true;
-    if (tls)
-      SPEAKS_TLS.set(tls, (SPEAKS_TLS.get(tls) ?? new Set<string>()).add(addressText(address)));
+    if (tls) SPEAKS_TLS.getOrInsertComputed(tls, () => new Set<string>()).add(addressText(address));
   };
   const head = sendRequest(outgoingOf(address, given), (request) => {
     timer = setTimeout(() => request.destroy(new Error(silence(timeoutMs))), timeoutMs);

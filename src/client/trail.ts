@@ -56,9 +56,8 @@ function joined(byGroup: readonly TrailRecord[][], flags: readonly string[]): Tr
       const name = JSON.stringify(
         id === NO_ID ? [group, place] : [node, id, kind, database, words],
       );
-      const action = actions.get(name) ?? { record, revisions: [] };
+      const action = actions.getOrInsert(name, { record, revisions: [] });
       if (action.revisions.at(-1)?.group !== group) action.revisions.push({ group, revision });
-      actions.set(name, action);
     }
   }
   return [...actions.values()]

@@ -88,8 +88,7 @@ export class StoreSizeCheck {
       ? groups.reduce((sum, { store }) => sum + memoryBytesOf(store), 0)
       : 0;
     if (bytes <= bytesMax) return void this.#blocked.delete(node);
-    const known = this.#blocked.get(node) ?? { since: now, applied: null };
-    this.#blocked.set(node, known);
+    const known = this.#blocked.getOrInsert(node, { since: now, applied: null });
     if (now - known.since <= 2 * config.reclaimMs) return;
     const applied = groups.reduce((sum, { store }) => sum + store.appliedIndex, 0);
     // The entry that is running may still end.

@@ -196,8 +196,7 @@ export class KeySpace {
   }
 
   hashOf(key: string): bigint {
-    const hash = this.#hashes.get(key) ?? this.hashOfBytes(bytesOf(key));
-    this.#hashes.set(key, hash);
+    const hash = this.#hashes.getOrInsertComputed(key, () => this.hashOfBytes(bytesOf(key)));
     return hash;
   }
 

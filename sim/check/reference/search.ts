@@ -61,8 +61,7 @@ const CATALOGS_MAX = 16;
 
 export function catalogIn(record = ''): SearchCatalog {
   if (CATALOGS.size > CATALOGS_MAX) CATALOGS.clear();
-  const catalog = CATALOGS.get(record) ?? readSearchCatalog(bytesOf(record));
-  CATALOGS.set(record, catalog);
+  const catalog = CATALOGS.getOrInsertComputed(record, () => readSearchCatalog(bytesOf(record)));
   return catalog;
 }
 
@@ -292,10 +291,8 @@ export class ReferenceSearch {
   }
 
   #outcomeOf(index: Definition, value: Model, count: number): Outcome {
-    const known = this.#outcomes.get(index) ?? new WeakMap<Model, Outcome[]>();
-    this.#outcomes.set(index, known);
-    const outcomes = known.get(value) ?? [];
-    known.set(value, outcomes);
+    const known = this.#outcomes.getOrInsertComputed(index, () => new WeakMap<Model, Outcome[]>());
+    const outcomes = known.getOrInsert(value, []);
     outcomes[count] ??= outcomeOf(
       { ...index, attributes: index.attributes.slice(0, count) },
       value,

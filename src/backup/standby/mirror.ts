@@ -306,8 +306,7 @@ export class Mirror {
     for (let row = 0; row < changes.count; row++) {
       const table = changes.database[row]!;
       if (table === CATALOG && holdings.some((it) => it.claims?.(changes.key(row)))) continue;
-      const names = changed.get(table) ?? new Set();
-      changed.set(table, names);
+      const names = changed.getOrInsertComputed(table, () => new Set());
       if (changes.kind[row] === CHANGE.FLUSH) flushed.add(table);
       else names.add(latin1(changes.key(row)));
     }

@@ -103,7 +103,7 @@ export class Diagnosis {
   }
 
   note(check: Check, node: number | null, text: string): void {
-    const texts = this.seen.get(check) ?? new Map<string, (number | null)[]>();
-    this.seen.set(check, texts.set(text, [...(texts.get(text) ?? []), node]));
+    const texts = this.seen.getOrInsertComputed(check, () => new Map());
+    texts.getOrInsert(text, []).push(node);
   }
 }

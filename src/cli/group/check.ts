@@ -155,9 +155,8 @@ function merged(rows: readonly RespReply[]): Kind[] {
   for (const { items } of rows) {
     const [count, name, command, ...examples] = items;
     const keys = examples.map(({ value }) => printable(value!));
-    const kind = kinds.get(textOf(name!)!) ?? { count: 0, command: textOf(command!)!, keys };
-    kind.count += numberOf(count!);
-    kinds.set(textOf(name!)!, kind);
+    const first = { count: 0, command: textOf(command!)!, keys };
+    kinds.getOrInsert(textOf(name!)!, first).count += numberOf(count!);
   }
   return [...kinds.values()].sort((left, right) => right.count - left.count);
 }

@@ -62,7 +62,7 @@ export class TokenKeys {
     const { now } = node;
     const unknown = this.#unknown;
     if (now - (unknown.get(id) ?? now) > GIVEN_UP_MS) unknown.delete(id);
-    if (!unknown.has(id)) unknown.set(id, now);
+    unknown.getOrInsert(id, now);
     if (unknown.size > UNKNOWN_MAX) unknown.delete(unknown.keys().next().value!);
     const others = otherMembers(node);
     if (others.length === 0 || now - unknown.get(id)! >= WAIT_MS) return null;

@@ -91,8 +91,7 @@ export function sweepFiles(node: PlacementView): void {
     if (replica !== null || record === null) continue;
     // A replica that is about to come removes them itself.
     if (!vacancies.has(id) && record.homes[id]!.includes(node.config.id)) continue;
-    const vacancy = vacancies.get(id) ?? { tombstone: null, ticket: 0, files: null };
-    vacancies.set(id, vacancy);
+    const vacancy = vacancies.getOrInsert(id, { tombstone: null, ticket: 0, files: null });
     if (vacancy.files !== null || vacancy.ticket > node.wal!.durableTicket) continue;
     vacancy.files = openFiles(node, id, ZERO_INDEX);
   }

@@ -35,7 +35,7 @@ export class NameIndex<Item extends Named> {
 
   add(item: Item): void {
     const hash = this.#hashOf(item);
-    this.#byHash.set(hash, (this.#byHash.get(hash) ?? new Set<Item>()).add(item));
+    this.#byHash.getOrInsertComputed(hash, () => new Set<Item>()).add(item);
     this.#count(item, 1);
   }
 

@@ -22,8 +22,7 @@ export class PeerAgents {
   of(node: number): http.Agent[] {
     const tls = this.#tls;
     if (tls === null) return [this.#plain];
-    const secure = this.#secure.get(node) ?? secureAgent(tls, node);
-    this.#secure.set(node, secure);
+    const secure = this.#secure.getOrInsertComputed(node, () => secureAgent(tls, node));
     return tls.isRequiredOfPeers ? [secure] : [secure, this.#plain];
   }
 

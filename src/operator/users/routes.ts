@@ -57,10 +57,9 @@ function listCommands(node: CommonView, caller: User, name: string): Answer {
   const groups = new Map<string, { name: string; allowed: string[]; denied: string[] }>();
   const level = offeredLevel(node);
   for (const row of COMMANDS.filter((each) => each.level <= level)) {
-    const group = groups.get(row.group) ?? { name: row.group, allowed: [], denied: [] };
+    const group = groups.getOrInsert(row.group, { name: row.group, allowed: [], denied: [] });
     const isAllowed = hasFlag(row, COMMAND.BEFORE_LOGIN) || user.rights.allows(row);
     (isAllowed ? group.allowed : group.denied).push(row.name);
-    groups.set(row.group, group);
   }
   return json(200, { groups: [...groups.values()] } satisfies UserCommands);
 }

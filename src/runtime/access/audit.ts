@@ -129,8 +129,7 @@ export class Audit {
   /** The number of lines that were left out before this one. Null: leave it out too. */
   #admit(kind: string, linesMax = LINES_MAX): number | null {
     const now = this.#clock.now();
-    const period = this.#periods.get(kind) ?? { endsAt: 0, lines: 0, omitted: 0 };
-    this.#periods.set(kind, period);
+    const period = this.#periods.getOrInsert(kind, { endsAt: 0, lines: 0, omitted: 0 });
     if (now >= period.endsAt) Object.assign(period, { endsAt: now + PERIOD_MS, lines: 0 });
     if (++period.lines > linesMax) {
       period.omitted++;

@@ -71,7 +71,7 @@ export class FairQueue<Result> {
     if (countOf(users) >= ADDRESS_TASKS_MAX) this.#dropOne(task.host);
     else if (this.#byId.size >= TASKS_MAX) this.#dropOne(largest(this.#hosts, countOf));
     const waiting = { task, callers: [] };
-    users.set(task.user, (users.get(task.user) ?? new Map()).set(task.id, waiting));
+    users.getOrInsertComputed(task.user, () => new Map()).set(task.id, waiting);
     this.#hosts.set(task.host, users);
     this.#byId.set(task.id, waiting);
     return waiting;

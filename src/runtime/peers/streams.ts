@@ -242,8 +242,7 @@ export class PeerStreams {
     const { socket, node } = incoming;
     this.#waiting.delete(incoming);
     incoming.state = 'admitted';
-    const all = this.#incoming.get(node) ?? [];
-    this.#incoming.set(node, all);
+    const all = this.#incoming.getOrInsert(node, []);
     all.push(incoming);
     const alike = all.filter((other) => other.socket.isExpress === socket.isExpress);
     if (alike.length > STREAMS_PER_NODE_MAX) alike[0]!.socket.destroy();

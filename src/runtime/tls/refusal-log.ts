@@ -42,8 +42,7 @@ export class RefusalLog {
 
   /** `message` leaves out the address, so that repeats are recognised. */
   add(reason: Refusal, message: string, address: string | null): void {
-    const tally = this.#tallies.get(reason) ?? newTally();
-    this.#tallies.set(reason, tally);
+    const tally = this.#tallies.getOrInsertComputed(reason, newTally);
     const now = performance.now();
     tally.total++;
     if (now - tally.periodStart >= PERIOD_MS) {

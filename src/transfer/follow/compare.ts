@@ -301,8 +301,7 @@ export class Comparison {
         else if (!isSame(wantedBefore, wanted) || !isSame(gotBefore ?? got, got)) changing.add(key);
       }
     }
-    const undecided = this.#undecided.get(name) ?? [];
-    this.#undecided.set(name, undecided);
+    const undecided = this.#undecided.getOrInsert(name, []);
     for (const key of suspects) {
       if (!changing.has(key))
         this.#report(key, differenceOf(wanted.get(key), got!.get(key))!, space);

@@ -140,11 +140,11 @@ export class RedisCheck {
       ? `Valkey ${info.get('valkey_version')}`
       : `version ${info.get('redis_version') ?? 'unknown'}`;
     this.#add('server', `${source.name}, ${version}`);
-    this.#lines.set('moves', this.#lines.get('moves') ?? new Set());
+    this.#lines.getOrInsert('moves', new Set());
     await this.#checkLibraries(source, info);
     await this.#checkUse(source, info);
     // The quota comes before the settings, because maxmemory must fit into it.
-    this.#lines.set('quota', this.#lines.get('quota') ?? new Set());
+    this.#lines.getOrInsert('quota', new Set());
     await this.#checkSettings(source);
     const refusal = await psyncRefusalOf(source);
     this.#add('follow', refusal?.message ?? 'Redis offers PSYNC, which --follow needs');

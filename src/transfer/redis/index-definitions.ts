@@ -173,7 +173,7 @@ function entriesIn(reply: RespReply | undefined): Map<string, RespReply> {
 function groupsIn(dump: RespReply): string[][] {
   const groups = new Map<string, string[]>();
   for (const [term, ids] of entriesIn(dump)) {
-    for (const id of textsIn(ids)) (groups.get(id) ?? groups.set(id, []).get(id)!).push(term);
+    for (const id of textsIn(ids)) groups.getOrInsert(id, []).push(term);
   }
   return [...groups.keys()].sort().map((id) => [id, ...groups.get(id)!.sort()]);
 }

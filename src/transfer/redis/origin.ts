@@ -106,11 +106,10 @@ export class RedisOrigin implements Origin {
 
   /** Runs `use` with a connection that is logged in and kept. */
   using<Result>(address: Address, use: (source: Source) => Promise<Result>): Promise<Result> {
-    const line = this.#lines.get(addressText(address)) ?? {
+    const line = this.#lines.getOrInsert(addressText(address), {
       source: null,
       latest: Promise.resolve(),
-    };
-    this.#lines.set(addressText(address), line);
+    });
     const result = line.latest.then(async () => {
       // A question that outlives its attempt must not keep the process alive with a new connection.
       if (this.#isClosed) throw new TransferFailure(EXIT.UNAVAILABLE, 'the import has ended.');

@@ -118,7 +118,7 @@ function mergeIndexes(readers: readonly Rows[], out: RespWriter): void {
     for (let left = reader.nextInteger(); left > 0; left--) {
       const index = readIndex(reader);
       const name = `${index.database} ${latin1(index.prefix)}`;
-      byName.set(name, [...(byName.get(name) ?? []), index]);
+      byName.getOrInsert(name, []).push(index);
     }
   }
   out.array(byName.size);

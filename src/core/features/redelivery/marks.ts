@@ -101,6 +101,6 @@ export class MarkedJobs {
     const mark = first.join(' ');
     if (mark.length < MARK_BYTES_MIN) return;
     this.#byTokens.set(mark, job);
-    this.#lengths.set(first[0]!, (this.#lengths.get(first[0]!) ?? new Set()).add(first.length));
+    this.#lengths.getOrInsertComputed(first[0]!, () => new Set()).add(first.length);
   }
 }

@@ -98,9 +98,7 @@ function carry(world: World, from: number, datagram: Datagram): void {
 }
 
 function deliverAt(world: World, dueMs: number, datagram: Datagram): void {
-  const due = world.inFlight.get(dueMs);
-  if (due === undefined) world.inFlight.set(dueMs, [datagram]);
-  else due.push(datagram);
+  world.inFlight.getOrInsert(dueMs, []).push(datagram);
 }
 
 /** Pauses member `id`. Its datagrams wait in its queue. */

@@ -214,8 +214,7 @@ interface ModelGroup {
 export function replayModel(records: readonly WalRecord[]): RecoveredGroup[] {
   const groups = new Map<GroupId, ModelGroup>();
   for (const record of records) {
-    const group = groups.get(record.group) ?? newModelGroup();
-    groups.set(record.group, group);
+    const group = groups.getOrInsertComputed(record.group, newModelGroup);
     if (record.kind === 'hard-state') group.hardState = record.hardState;
     if (record.kind === 'entry') group.entries.set(record.index, record.bytes);
     if (record.kind === 'truncate') {

@@ -44,14 +44,13 @@ const GROUPS_OF_TERMS = new WeakMap<Synonyms, Map<string, string[]>>();
 
 /** Returns a map from each term to the groups that have it. */
 export function groupsOfTerms(synonyms: Synonyms): ReadonlyMap<string, readonly string[]> {
-  const known = GROUPS_OF_TERMS.get(synonyms);
-  if (known !== undefined) return known;
-  const groups = new Map<string, string[]>();
-  for (const [group, terms] of synonyms) {
-    for (const term of terms) (groups.get(term) ?? groups.set(term, []).get(term)!).push(group);
-  }
-  GROUPS_OF_TERMS.set(synonyms, groups);
-  return groups;
+  return GROUPS_OF_TERMS.getOrInsertComputed(synonyms, () => {
+    const groups = new Map<string, string[]>();
+    for (const [group, terms] of synonyms) {
+      for (const term of terms) groups.getOrInsert(term, []).push(group);
+    }
+    return groups;
+  });
 }
 
 const lineOf = (words: readonly string[]): string =>
@@ -107,7 +106,7 @@ export function readSearchCatalog(record: Uint8Array | undefined): SearchCatalog
   const synonyms = new Map<string, Map<string, string[]>>();
   for (const [kind, first, ...words] of linesIn(latin1(record))) {
     if (kind === 'synonyms') {
-      synonyms.set(first!, (synonyms.get(first!) ?? new Map()).set(words[0]!, words.slice(1)));
+      synonyms.getOrInsertComputed(first!, () => new Map()).set(words[0]!, words.slice(1));
       continue;
     }
     if (kind === 'alias') {

@@ -46,7 +46,7 @@ export function stemOf(stemmers: Stemmers, language: Language, folded: string): 
   // The empty word stands for an empty text, so it must not be a stem.
   else if (isUtf8(bytes)) stem = latin1(stemmers(language, bytes)) || word;
   if (rememberedCount++ % REMEMBERED_MAX === 0) REMEMBERED.clear();
-  REMEMBERED.set(language, (REMEMBERED.get(language) ?? new Map()).set(word, stem));
+  REMEMBERED.getOrInsertComputed(language, () => new Map()).set(word, stem);
   return stem;
 }
 

@@ -44,9 +44,8 @@ const BY_NAME = new WeakMap<Index, ReadonlyMap<string, Entry<Answer>>>();
 /** The entries that the words after the subcommand name. All, if there are no such words. */
 function named(index: Index, args: Arguments): (Entry<Answer> | null)[] {
   if (args.count <= 2) return index.entries;
-  const byName =
-    BY_NAME.get(index) ?? new Map(everyEntry(index).map((entry) => [described(entry).name, entry]));
-  BY_NAME.set(index, byName);
+  const named = () => new Map(everyEntry(index).map((entry) => [described(entry).name, entry]));
+  const byName = BY_NAME.getOrInsertComputed(index, named);
   const length = Math.min(args.count - 2, NAMED_MAX);
   return Array.from({ length }, (_, n) => byName.get(args.quoted(n + 2).toLowerCase()) ?? null);
 }
@@ -137,13 +136,11 @@ interface Facts {
 const FACTS = new WeakMap<Entry<Answer>, Facts>();
 
 function factsOf(entry: Entry<Answer>): Facts {
-  const known = FACTS.get(entry);
-  if (known !== undefined) return known;
-  const command = described(entry);
-  const categories = categoriesOf(command).map((name) => `@${name}`);
-  const facts = { command, flags: flagsOf(command), categories, keys: keysOf(command) };
-  FACTS.set(entry, facts);
-  return facts;
+  return FACTS.getOrInsertComputed(entry, () => {
+    const command = described(entry);
+    const categories = categoriesOf(command).map((name) => `@${name}`);
+    return { command, flags: flagsOf(command), categories, keys: keysOf(command) };
+  });
 }
 
 function writeInfo(out: RespWriter, entry: Entry<Answer>): void {

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { spanOf } from '../core/commands/collection.ts';
 import { encodeHeldPop, TICKET_BYTES } from '../core/features/redelivery/held-pop.ts';
 import { until } from '../runtime/testing/cluster.ts';
-import { accountOf } from '../transfer/account.ts';
 import { restoreMatching } from './restore/match.ts';
 import { Target } from './restore/target.ts';
 import { cutOverFrom } from './standby/switch-over.ts';
@@ -59,8 +58,8 @@ const SOURCES = [
 
 test.each(SOURCES)('a restore with an equal quota takes %s', async (_, boot) => {
   const [source, target, progress] = [await boot(), await LoneNode.boot(SMALL), new Transcript()];
-  await target.restore(await source.backUp(), { progress });
-  expect(accountOf(progress).verdict()).toBeNull();
+  await target.restore(await source.backUp(), { account: progress.account });
+  expect(progress.account.verdict()).toBeNull();
   expect(await target.run('DBSIZE')).toBe(await source.run('DBSIZE'));
   expect((await builtShare(target)) === 1).toBe((await builtShare(source)) === 1);
 });
@@ -72,8 +71,8 @@ test('an index that an undo cannot build stays a gap when the undo is repeated',
   const job = { plan: await source.backUp(), target: new Target(target.client), isDryRun: false };
   const choices = { pattern: Buffer.from('*'), database: null, overwrites: false, move: null };
   for (const progress of [new Transcript(), new Transcript()]) {
-    await restoreMatching({ ...job, ...choices, progress });
-    expect(accountOf(progress).verdict()).toContain('search indexes (1)');
+    await restoreMatching({ ...job, ...choices, account: progress.account });
+    expect(progress.account.verdict()).toContain('search indexes (1)');
   }
 });
 
@@ -88,7 +87,7 @@ test.each(SOURCES)('a standby with an equal quota takes %s', async (_, boot) => 
   for (const n of numbers(30))
     await source.client.callAll([['DEL', `a:${n}`], article(n)]).catch(() => {});
   expect(await differences()).toEqual([]);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   expect((await builtShare(target)) === 1).toBe((await builtShare(source)) === 1);
 });
 
@@ -121,7 +120,7 @@ test('a standby starts without the pops and the scripts that its cluster held', 
   const sha = (await target.run(['SCRIPT', 'LOAD', 'return 1'])) as string;
   await holdPop(target);
   await follow();
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   expect([await target.run('DBSIZE'), await target.run(['SCRIPT', 'EXISTS', sha])]).toEqual([
     0,
     [0],

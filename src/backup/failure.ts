@@ -2,7 +2,7 @@ import type { ErrorCode } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { CommandError } from '../client/access.ts';
 import { printFailure } from '../terminal/output.ts';
-import type { Progress } from '../terminal/progress.ts';
+import type { Account } from '../transfer/account.ts';
 import { runTransfer } from '../transfer/failure.ts';
 
 /** Ends a command of backup or restore. */
@@ -26,10 +26,10 @@ export const expecting =
 export const unreadable = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
 
 /** Runs a command, and prints its failure. */
-export const runAction = (action: (progress: Progress) => Promise<void>): Promise<void> =>
-  runTransfer(async (progress) => {
+export const runAction = (action: (account: Account) => Promise<void>): Promise<void> =>
+  runTransfer(async (account) => {
     try {
-      await action(progress).finally(() => progress.erase());
+      await action(account).finally(() => account.progress.erase());
       return Number(process.exitCode ?? EXIT.OK);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;

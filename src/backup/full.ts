@@ -7,7 +7,8 @@ import type { SnapshotHead } from '../core/engine/snapshot/format.ts';
 import { incompletenessIn } from '../core/features/follow/completeness.ts';
 import { type FileHeader, readHeader } from '../core/snapshots/file-format.ts';
 import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
-import { type Progress, sizeText } from '../terminal/progress.ts';
+import { sizeText } from '../terminal/progress.ts';
+import type { Account } from '../transfer/account.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import type { KeyFilter } from './contents.ts';
 import { writeEncrypted } from './encryption/full-file.ts';
@@ -116,7 +117,7 @@ function stateOf(head: SnapshotHead | null, time: number) {
 
 export interface Taking {
   readonly source: Source;
-  readonly progress: Progress;
+  readonly account: Account;
   /** How long to go on trying while no node serves. */
   readonly patienceMs: number;
   readonly signal?: AbortSignal;
@@ -141,14 +142,14 @@ export function takeFull(
 
 /** Runs `use` again if a node fails. Another node's snapshot has other bytes, so none can be kept. */
 export async function patiently<Result>(
-  { source, progress, patienceMs, signal, allowsIncomplete, isOnlyRedis, earlier, lost }: Taking,
+  { source, account, patienceMs, signal, allowsIncomplete, isOnlyRedis, earlier, lost }: Taking,
   use: (snapshotOf: (group: number) => Promise<GroupSnapshot>) => Promise<Result>,
 ): Promise<Result> {
   const { groups } = source;
   let servedAt = performance.now();
   const served = (label: string, done = 0, total = 0): void => {
     servedAt = performance.now();
-    progress.show(label, done, total, sizeText);
+    account.progress.show(label, done, total, sizeText);
   };
   const snapshotOf = async (group: number): Promise<GroupSnapshot> => {
     const mark = await source.position(group, signal, earlier?.[group]);
@@ -170,7 +171,7 @@ export async function patiently<Result>(
     if (lost === undefined || source.lostValues[group] === 0) return { pieces, time: mark.time };
     // Only a loaded store knows the key of a lost element.
     const replica = await Replica.load(pieces, group, "the node's snapshot");
-    nameLost(replica.state, progress, lost.wants);
+    nameLost(replica.state, account, lost.wants);
     return {
       pieces: (lost.isLeftOut ? leaveOutLost(replica) : replica).snapshot(),
       time: mark.time,
@@ -181,7 +182,8 @@ export async function patiently<Result>(
     const result = await use(snapshotOf).catch(expecting('UNAVAILABLE'));
     if (!(result instanceof BackupError)) return result;
     if (signal?.aborted || performance.now() - servedAt > patienceMs) throw result;
-    if (said !== result.detail) progress.say(`note: ${result.detail.split('. ')[0]}; trying again`);
+    if (said !== result.detail)
+      account.progress.say(`note: ${result.detail.split('. ')[0]}; trying again`);
     said = result.detail;
   }
 }

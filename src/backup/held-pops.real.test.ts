@@ -80,8 +80,8 @@ test.each([
     await miss(() => confirm(missed).then(popAll));
     await follow();
     expect([await differences(), heldBy(target)]).toEqual([[], 9]);
-    if (from === 1) await promote({ ...sides, isForced: false }, progress);
-    else await cutOverFrom(sides, progress, TIMEOUT_MS);
+    if (from === 1) await promote({ ...sides, isForced: false }, progress.account);
+    else await cutOverFrom(sides, progress.account, TIMEOUT_MS);
     await ended();
     expect([await contentsOf(target), heldBy(target)]).toEqual([before, 0]);
     expect(await target.run('EXISTS qdone')).toBe(0);

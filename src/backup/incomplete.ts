@@ -18,9 +18,10 @@ import {
 } from '../core/features/follow/phases.ts';
 import { readFollowReport } from '../core/features/follow/standby.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
-import { countText, type Progress } from '../terminal/progress.ts';
+import { countText } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import { timeText } from '../terminal/time.ts';
+import type { Account } from '../transfer/account.ts';
 import { ALLOW_FLAG, stateText, whyNotCopy } from '../transfer/safety/complete-source.ts';
 import type { Full } from './archive.ts';
 import { BackupError } from './failure.ts';
@@ -63,16 +64,16 @@ export function standbyTextOf(catalog: Catalog, api: MovedApi = 'all'): string |
 
 interface Restore {
   readonly plan: Plan;
-  readonly progress: Progress;
+  readonly account: Account;
   readonly allowsIncomplete?: boolean;
 }
 
-function admit(cause: string, { progress, allowsIncomplete }: Restore): void {
+function admit(cause: string, { account, allowsIncomplete }: Restore): void {
   if (allowsIncomplete !== true) {
     const advice = `Use another backup or an earlier time with --at, or add ${ALLOW_FLAG}`;
     throw new BackupError('SOURCE_INCOMPLETE', `${cause}. ${advice}`);
   }
-  progress.say(`note: ${cause}`);
+  account.progress.say(`note: ${cause}`);
 }
 
 /** Checks what the manifests say, before a restore reads any data. */
@@ -92,7 +93,7 @@ function admitFile({ path, manifest }: Full, restore: Restore): void {
   }
   if (manifest.origin !== 'recover') return;
   const time = timeText(Math.min(...manifest.groups.map(clockOf)));
-  restore.progress.say(
+  restore.account.progress.say(
     `note: \`kv recover\` wrote ${path}, so writes after ${time} may be missing`,
   );
 }
@@ -111,7 +112,7 @@ export function admitState(state: StoreState, restore: Restore, api: MovedApi = 
     admit(`group ${group} lacks keys, because ${causeText(found)}${rest}`, restore);
   }
   const standby = group === CATALOG_GROUP ? standbyTextOf(catalogIn(state), api) : null;
-  if (standby !== null) restore.progress.say(`note: ${standby}`);
+  if (standby !== null) restore.account.progress.say(`note: ${standby}`);
 }
 
 /**

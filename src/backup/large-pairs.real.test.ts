@@ -43,14 +43,19 @@ test('a restore brings an older pair back if it fits a request, and else names i
   await source.run('XADD x 1 f v', ['XGROUP', 'CREATE', 'x', FIRST, 0]);
   await source.run(['XREADGROUP', 'GROUP', FIRST, FILLING, 'STREAMS', 'x', '>']);
   const [plan, node, progress] = [await source.backUp(), await LoneNode.boot(), new Transcript()];
-  expect(await node.restore(plan, { progress })).toMatchObject({ incomplete: 2 });
+  expect(await node.restore(plan, { account: progress.account })).toMatchObject({ incomplete: 2 });
   expect(notesIn(progress)).toHaveLength(2);
   expect(await node.run(['HSTRLEN', 'fits', FIRST])).toBe(ABOVE.length);
   expect(await node.run('XLEN x')).toBe(1);
   expect(await node.run('DEL kept')).toBe(1);
 
   const choices = { database: null, overwrites: false, move: null, isDryRun: false };
-  const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('k*') };
+  const job = {
+    plan,
+    account: progress.account,
+    target: new Target(node.client),
+    pattern: Buffer.from('k*'),
+  };
   expect(await restoreMatching({ ...job, ...choices })).toMatchObject({ restored: 1, tooLong: 1 });
   expect(notesIn(progress)).toHaveLength(3);
 });

@@ -32,10 +32,18 @@ test('both kinds of restore name a key above the limit, and bring the other keys
   const source = await LoneNode.boot({ featureLevel: 4 });
   await storeLongKey(source);
   const [plan, node, progress] = [await source.backUp(), await LoneNode.boot(), new Transcript()];
-  expect(await node.restore(plan, { progress })).toMatchObject({ keys: 1, tooLong: 1 });
+  expect(await node.restore(plan, { account: progress.account })).toMatchObject({
+    keys: 1,
+    tooLong: 1,
+  });
   expect(await node.run('DEL kept')).toBe(1);
   const choices = { database: null, overwrites: false, move: null, isDryRun: false };
-  const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('k*') };
+  const job = {
+    plan,
+    account: progress.account,
+    target: new Target(node.client),
+    pattern: Buffer.from('k*'),
+  };
   expect(await restoreMatching({ ...job, ...choices })).toMatchObject({ restored: 1, tooLong: 1 });
   expect(progress.lines.filter((line) => NOTE.test(line))).toHaveLength(2);
 });
@@ -50,7 +58,7 @@ test('a standby names such a key and goes on, and gets it once it is renamed', a
   expect(await differences()).toHaveLength(1);
   expect(await target.run('DBSIZE')).toBe(2);
   expect(progress.lines.filter((line) => NOTE.test(line))).toHaveLength(1);
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
     /Missing or changed: keys \(1\)\. There was no switch-over/,
   );
 

@@ -14,9 +14,8 @@ import { hasGarbage } from '../core/engine/collections/garbage.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { recordAt } from '../core/engine/stored-records.ts';
 import { PAGES } from '../core/types.ts';
-import type { Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
-import { accountOf } from '../transfer/account.ts';
+import type { Account } from '../transfer/account.ts';
 import { type KeyFilter, opener } from './contents.ts';
 import type { Replica } from './replica.ts';
 import { applyOwn } from './restore/settling.ts';
@@ -49,11 +48,11 @@ function lostIn(state: StoreState): Lost[] {
 }
 
 /** A run may load a group several times, and names each value once. */
-const NAMED = new WeakMap<Progress, Set<string>>();
+const NAMED = new WeakMap<Account, Set<string>>();
 
 /** Reports each lost value of the wanted keys as a gap. */
-export function nameLost(state: StoreState, progress: Progress, wants: KeyFilter | null = null) {
-  const named = NAMED.getOrInsertComputed(progress, () => new Set());
+export function nameLost(state: StoreState, account: Account, wants: KeyFilter | null = null) {
+  const named = NAMED.getOrInsertComputed(account, () => new Set());
   for (const { id, owner } of lostIn(state)) {
     const name = `${id.database} ${Buffer.from(id.key).toString('hex')} ${state.config.group}`;
     if (named.has(name) || wants?.(owner.database, owner.key, 0, owner.key.length) === false)
@@ -61,7 +60,7 @@ export function nameLost(state: StoreState, progress: Progress, wants: KeyFilter
     named.add(name);
     const isWhole = id.database === PAGES && removalsOf(state, owner).length === 0;
     const text = `${valueText(id, owner)} is lost${isWhole ? ', and with it the whole key' : ''}`;
-    accountOf(progress).miss({ part: 'keys', text: escapeControls(text) });
+    account.miss({ part: 'keys', text: escapeControls(text) });
   }
 }
 

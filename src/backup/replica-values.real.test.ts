@@ -19,7 +19,6 @@ import { recordAt } from '../core/engine/stored-records.ts';
 import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { until } from '../runtime/testing/cluster.ts';
-import { accountOf } from '../transfer/account.ts';
 import { opener } from './contents.ts';
 import { takeFull } from './full.ts';
 import { historyOf, type KeyEvent } from './history.ts';
@@ -127,7 +126,7 @@ test('`kv recover` copies the values of a snapshot with stubs, and never hides a
   expect((await kv('inspect', node.path)).text).toMatch(/ \d+ value files?, /);
   const place = new MemoryPlace();
   const destination = async () => ({ place, name: 'recovered.apexkv' });
-  await recoverFrom({ paths: [node.path], progress: new Transcript(), destination });
+  await recoverFrom({ paths: [node.path], account: new Transcript().account, destination });
   expect(await restored(planLatest(await archiveIn(place)))).toEqual(content);
 
   const [copy, file] = [join(node.directory, 'copy'), join(node.directory, 'out.apexkv')];
@@ -145,7 +144,7 @@ test('`kv recover` copies the values of a snapshot with stubs, and never hides a
       /BACKUP_DAMAGED entry \d+ .* needs the value of the key .* --skip-entry 0:\d+/,
     );
     // Another directory has good copies.
-    await recoverFrom({ paths: [copy, node.path], progress: new Transcript(), destination });
+    await recoverFrom({ paths: [copy, node.path], account: new Transcript().account, destination });
     expect(await restored(planLatest(await archiveIn(place)))).toEqual(content);
   }
 });
@@ -202,7 +201,7 @@ test('`kv recover` names each value without a good copy as a gap, and leaves out
   ).toBe(0);
   const place = new MemoryPlace();
   const destination = async () => ({ place, name: 'recovered.apexkv' });
-  await recoverFrom({ paths: [node.path], progress: new Transcript(), destination });
+  await recoverFrom({ paths: [node.path], account: new Transcript().account, destination });
   expect(await restored(planLatest(await archiveIn(place)))).toEqual(expected);
 });
 
@@ -284,10 +283,10 @@ test('a backup of a sole node names its lost values, and a restore and an export
   await until(() => storeOf(node).slab.cold.stubs === ALL_COLD);
   damageSevenths(node);
   const [place, progress] = [new MemoryPlace(), new Transcript()];
-  const taking = { source: await node.source(), progress, patienceMs: 60_000 };
+  const taking = { source: await node.source(), account: progress.account, patienceMs: 60_000 };
   const lost = { wants: null, isLeftOut: false };
   await takeFull({ place, name: 'full.apexkv', origin: 'create' }, { ...taking, lost });
-  expect(accountOf(progress).verdict()).toContain('keys (4)');
+  expect(progress.account.verdict()).toContain('keys (4)');
   expect(await restored(planLatest(await archiveIn(place)))).toEqual(expected);
   const file = join(node.directory, 'out.rdb');
   const { status, text } = await runCaptured(
@@ -329,10 +328,12 @@ test.each(['before', 'after'])(
       ['changed', 'again'],
       ...(when === 'before' ? [KEYS + 1, 3] : [KEYS, 1]),
     ]);
-    await expect(cutOverFrom(sides, new Transcript(), TIMEOUT_MS)).rejects.toThrow(/keys \(4\)/);
+    await expect(cutOverFrom(sides, new Transcript().account, TIMEOUT_MS)).rejects.toThrow(
+      /keys \(4\)/,
+    );
     const accepting = new Transcript();
-    accountOf(accepting).allow(['keys']);
-    await cutOverFrom(sides, accepting, TIMEOUT_MS);
+    accepting.account.allow(['keys']);
+    await cutOverFrom(sides, accepting.account, TIMEOUT_MS);
     await ended().catch((error) => expect(`${error}`).toContain('keys (4)'));
     expect(await target.run('SET open 1')).toBe('OK');
   },
@@ -395,7 +396,7 @@ test('`kv recover` and a restore do without the documents and the index in a dam
     writeFileSync(join(node.path, name), Buffer.alloc(statSync(join(node.path, name)).size));
   const [place, target] = [new MemoryPlace(), await LoneNode.boot()];
   const destination = async () => ({ place, name: 'recovered.apexkv' });
-  await recoverFrom({ paths: [node.path], progress: new Transcript(), destination });
+  await recoverFrom({ paths: [node.path], account: new Transcript().account, destination });
   await target.restore(planLatest(await archiveIn(place)));
   const found = (await target.run('FT.SEARCH idx word7x NOCONTENT')) as Map<string, unknown>;
   expect([await target.run('DBSIZE'), found.get('total_results')]).toEqual([1, 1]);

@@ -20,13 +20,18 @@ const write = (node: LoneNode, name: string, count: number) =>
 
 /** An archiver that is started, and is expected to end by itself. */
 async function archiveAgain(node: LoneNode, place: MemoryPlace): Promise<void> {
-  const archiver = await Archiver.open(place, await node.source(), OPTIONS, new Transcript());
+  const archiver = await Archiver.open(
+    place,
+    await node.source(),
+    OPTIONS,
+    new Transcript().account,
+  );
   await archiver.run(new AbortController().signal);
 }
 
 async function restoredKeys(place: MemoryPlace, groupCount = 1, progress = new Transcript()) {
   const target = await LoneNode.boot({ groupCount });
-  await target.restore(planLatest(await archiveIn(place)), { progress });
+  await target.restore(planLatest(await archiveIn(place)), { account: progress.account });
   return ((await target.run('KEYS *')) as unknown[]).map(String).sort();
 }
 
@@ -66,7 +71,12 @@ test('an archiver that stays reports the mismatch, until the right disk is back'
   const archive = await archiveIn(place);
   expect(() => planAt(archive, Date.now(), null)).toThrow(/went back to an earlier state/);
 
-  const archiver = await Archiver.open(place, await node.source(), OPTIONS, new Transcript());
+  const archiver = await Archiver.open(
+    place,
+    await node.source(),
+    OPTIONS,
+    new Transcript().account,
+  );
   expect(archiver.hasDiverged).toBe(true);
   expect(await archiver.untilSameHistory(AbortSignal.timeout(100))).toBe(false);
   const waiting = archiver.untilSameHistory(new AbortController().signal);
@@ -90,7 +100,7 @@ test('a group that has lost nothing adds no later writes to the archive', async 
   const late = (error: unknown) => sleep(300).then(() => Promise.reject(error));
   source.position = (...words) => position(...words).catch(late);
   source.log = (...words) => log(...words).catch(late);
-  const archiver = await Archiver.open(place, source, OPTIONS, new Transcript());
+  const archiver = await Archiver.open(place, source, OPTIONS, new Transcript().account);
   await expect(archiver.run(new AbortController().signal)).rejects.toThrow(DIVERGED);
   expect(await restoredKeys(place)).toEqual([]);
 });
@@ -121,7 +131,11 @@ test('an archiver takes its own snapshot beside a backup of a lost history', asy
   const putBack = await node.copy();
   await write(node, 'lost', 20);
   const name = `${(await node.source()).cluster.slice(0, 12)}-full-20270101T000000.000Z.apexkv`;
-  const taking = { source: await node.source(), progress: new Transcript(), patienceMs: 60_000 };
+  const taking = {
+    source: await node.source(),
+    account: new Transcript().account,
+    patienceMs: 60_000,
+  };
   await takeFull({ place, name, origin: 'create' }, taking);
   await putBack();
   await write(node, 'new', 1);
@@ -135,7 +149,7 @@ async function recoverInto(place: MemoryPlace, node: LoneNode): Promise<void> {
   await node.client.close();
   await node.stop();
   const destination = async () => ({ place, name: 'recovered.apexkv' });
-  await recover({ paths: [node.path], progress: new Transcript(), destination });
+  await recover({ paths: [node.path], account: new Transcript().account, destination });
 }
 
 test('a recovered file with idle groups is preferred to an older archive', async () => {

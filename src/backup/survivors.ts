@@ -8,7 +8,7 @@ import { useOf } from '../runtime/disk/data-directory.ts';
 import { countText, Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import { timeText } from '../terminal/time.ts';
-import { accountOf } from '../transfer/account.ts';
+import type { Account } from '../transfer/account.ts';
 import { ALLOW_FLAG } from '../transfer/safety/complete-source.ts';
 import {
   type Directory,
@@ -34,7 +34,7 @@ const OLDER = 'name only directories with an older snapshot';
 
 export interface Recovery {
   readonly paths: readonly string[];
-  readonly progress: Progress;
+  readonly account: Account;
   readonly allowsIncomplete?: boolean;
   /**
    * Where the backup of this cluster and time goes. Null: it only reports. It is also called before
@@ -53,10 +53,10 @@ interface Sources {
 }
 
 export async function recover(
-  { paths, progress, destination, allowsIncomplete = false }: Recovery,
+  { paths, account, destination, allowsIncomplete = false }: Recovery,
   selection: Selection = { omissions: null, time: null },
 ) {
-  const directories = usableIn(paths.flatMap(directoriesIn), progress);
+  const directories = usableIn(paths.flatMap(directoriesIn), account.progress);
   const sources: Sources = { directories, selection, passedOver: new Set() };
   if (directories.length > 0) await destination(directories[0]!.cluster!, 0);
   const times: number[] = [];
@@ -64,9 +64,9 @@ export async function recover(
   const states: (Incompleteness | null)[] = [];
   let incomplete: string | undefined;
   const survey = async (group: number): Promise<Replica> => {
-    const own = await bestOf(sources, group, progress);
+    const own = await bestOf(sources, group, account.progress);
     times.push(clockOf(own));
-    nameLost(own.state, progress);
+    nameLost(own.state, account);
     states.push(incompletenessOf(own.state));
     if (!mayLackWrites(sources, own)) return own;
     unsureGroups.push(group);
@@ -87,23 +87,24 @@ export async function recover(
   if (selection.time !== null && Math.max(...times) === 0) {
     throw new BackupError('BAD_FLAG', '--at is too early: the cluster had taken no write by then');
   }
-  if (selection.time !== null) progress.say(AFTER_STOP);
-  if (hasOldUsers) progress.say(OLD_USERS);
+  if (selection.time !== null) account.progress.say(AFTER_STOP);
+  if (hasOldUsers) account.progress.say(OLD_USERS);
   if (unsureGroups.length > 0) {
     const cause = `most voters of ${listText('group', unsureGroups)} have no intact log here`;
-    accountOf(progress).miss({
+    account.miss({
       part: 'latest writes',
       text: `${cause}. If their directories exist, name them too: they may have later writes`,
       count: null,
       isAccepted: allowsIncomplete,
     });
   }
-  progress.print(`writes after ${timeText(Math.min(...times))} may be missing`);
-  if (Math.min(...times) < Math.max(...times)) progress.say(idleGroupNote(times));
-  progress.say('the last writes before then may never have been acknowledged');
+  account.progress.print(`writes after ${timeText(Math.min(...times))} may be missing`);
+  if (Math.min(...times) < Math.max(...times)) account.progress.say(idleGroupNote(times));
+  account.progress.say('the last writes before then may never have been acknowledged');
   const state = states.find((it) => it !== null) ?? null;
   const lack = incomplete ?? (state === null ? null : causeText(state));
-  if (lack !== null) progress.print(escapeControls(`the result is incomplete, because ${lack}`));
+  if (lack !== null)
+    account.progress.print(escapeControls(`the result is incomplete, because ${lack}`));
   const to = await destination(cluster, Math.max(...times));
   if (to === null) return null;
   demandComplete(state, allowsIncomplete);

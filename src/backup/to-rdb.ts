@@ -21,7 +21,6 @@ import { RdbOutput } from '../core/rdb/output.ts';
 import type { Counted, Value } from '../core/rdb/writer.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { printable } from '../terminal/quoting.ts';
-import { accountOf } from '../transfer/account.ts';
 import { Additions } from '../transfer/additions.ts';
 import { leasedGap } from '../transfer/files/leases.ts';
 import type { Write } from '../transfer/files/output-file.ts';
@@ -60,7 +59,7 @@ export class RdbExport {
   }
 
   async run(write: Write, scratch: FileHandle): Promise<void> {
-    const { source, progress } = this.#taking;
+    const { source, account } = this.#taking;
     for (let group = 0; group < source.groups; group++) {
       const lost = { wants: this.#wants, isLeftOut: true };
       const job = await patiently(
@@ -73,16 +72,16 @@ export class RdbExport {
           demandComplete(found, this.#taking.allowsIncomplete);
           this.incomplete ??= found;
           const standby = group === CATALOG_GROUP ? standbyTextOf(catalog, 'redis') : null;
-          if (standby !== null) progress.say(`note: ${standby}`);
+          if (standby !== null) account.progress.say(`note: ${standby}`);
           return this.#writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
         },
       );
       while (this.#pauses.advance(job).done !== true) {
         await this.#flush(write);
-        progress.show(`exported ${this.exported} keys`, 0, 0);
+        account.progress.show(`exported ${this.exported} keys`, 0, 0);
       }
     }
-    if (this.#wants === null) progress.say(apartText(PATHS.rdb));
+    if (this.#wants === null) account.progress.say(apartText(PATHS.rdb));
     this.#file.end();
     await this.#flush(write);
   }
@@ -97,7 +96,7 @@ export class RdbExport {
 
   #targetOf(holding: Holding): RdbTarget {
     return {
-      ...voiceOf(this.#taking.progress),
+      ...voiceOf(this.#taking.account),
       list: (...cells) => this.#miss(holding, cells),
       library: (source) => this.#file.library(source),
     };
@@ -115,7 +114,7 @@ export class RdbExport {
         key,
         value instanceof Uint8Array ? '' : value.type.name,
       );
-      if (item.isLeased) accountOf(this.#taking.progress).miss(leasedGap(key, database));
+      if (item.isLeased) this.#taking.account.miss(leasedGap(key, database));
       else yield* this.#writeKey(item, added);
     }
     for (const added of additions.restAt(time - snapshot.head.clockOffset)) {
@@ -152,7 +151,8 @@ export class RdbExport {
   /** Whether Redis has the type. If not, the key is listed as left out. */
   #takes(type: DataType, { database, key }: Item): boolean {
     if (type.form === 'whole' && type.inRedis !== undefined) {
-      if (!this.#types.has(type)) this.#taking.progress.say(`note: ${type.inRedis.exportNote}`);
+      if (!this.#types.has(type))
+        this.#taking.account.progress.say(`note: ${type.inRedis.exportNote}`);
       this.#types.add(type);
       return true;
     }
@@ -172,8 +172,8 @@ export class RdbExport {
   }
 
   #miss(part: SourcePart, cells: readonly string[]): void {
-    this.#taking.progress.print(cells.join('\t'));
-    accountOf(this.#taking.progress).miss({ part, text: null });
+    this.#taking.account.progress.print(cells.join('\t'));
+    this.#taking.account.miss({ part, text: null });
   }
 
   #flush(write: Write): Promise<void> {

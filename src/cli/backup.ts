@@ -24,7 +24,7 @@ import { formOf, type OutputForm, printFailure } from '../terminal/output.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
-import { accountOf } from '../transfer/account.ts';
+import type { Account } from '../transfer/account.ts';
 import { demandWhole } from '../transfer/failure.ts';
 import {
   chooseArchive,
@@ -79,13 +79,13 @@ interface Flags extends AccessFlags, PlaceFlags, MissingFlags {
   readonly until?: Moment;
 }
 
-type Action = (command: Command, flags: Flags, progress: Progress) => Promise<void>;
+type Action = (command: Command, flags: Flags, account: Account) => Promise<void>;
 
 export function register(program: Command): void {
   const backup = program.command('backup');
   const add = (name: string, description: string, action: Action): Command => {
     const command = backup.command(name).description(description).argument('<place>', PLACE);
-    return command.action(() => runAction((progress) => action(command, command.opts(), progress)));
+    return command.action(() => runAction((account) => action(command, command.opts(), account)));
   };
   const commands = [
     withNodeFlags(add('create', 'write a consistent backup', create))
@@ -149,7 +149,7 @@ const sourceOf = async (command: Command, flags: Flags, patienceMs: number): Pro
 const archivesOf = async ({ args }: Command, flags: Flags, progress: Progress) =>
   await findArchives(await locate(args[0]!, flags), flags.cluster, progress);
 
-const create: Action = async (command, flags, progress) => {
+const create: Action = async (command, flags, account) => {
   const location = await locate(command.args[0]!, flags);
   const source = await sourceOf(command, flags, flags.timeout);
   const usual = fullName(source.cluster, 'create', Date.now());
@@ -157,7 +157,8 @@ const create: Action = async (command, flags, progress) => {
   if (!flags.allowPlain) await demandRecipients(location);
   const name = await freeName(location, usual, flags.force === true);
   const allowsIncomplete = flags.allowIncomplete === true;
-  const old = flags.force && !allowsIncomplete ? await replacedIn(location, progress) : null;
+  const old =
+    flags.force && !allowsIncomplete ? await replacedIn(location, account.progress) : null;
   const check = (next: FullManifest) => old && demandSuccessor(place.pathOf(name), old, next);
   // The cluster's history must have the file's last entries. Those from `recover` may be uncommitted.
   const earlier =
@@ -165,12 +166,12 @@ const create: Action = async (command, flags, progress) => {
       ? old.groups
       : [];
   const signal = stopSignal();
-  accountOf(progress).allow(flags.allowMissing);
+  account.allow(flags.allowMissing);
   try {
     const taking = {
       earlier,
       source,
-      progress,
+      account,
       patienceMs: flags.timeout,
       signal,
       allowsIncomplete,
@@ -178,21 +179,22 @@ const create: Action = async (command, flags, progress) => {
     };
     const written = await takeFull({ place, name, origin: 'create', check }, taking);
     if (flags.allowPlain) await removeOutline(location);
-    progress.print(escapeControls(writtenText(place.pathOf(name), written)));
+    account.progress.print(escapeControls(writtenText(place.pathOf(name), written)));
     // A job of cron would mail every line on stderr.
-    if (process.stderr.isTTY) progress.say(`the backup carries: ${BACKED_UP_PARTS.join(', ')}`);
-    demandWhole(progress, 'The file has all other values, and can be restored.');
+    if (process.stderr.isTTY)
+      account.progress.say(`the backup carries: ${BACKED_UP_PARTS.join(', ')}`);
+    demandWhole(account, 'The file has all other values, and can be restored.');
   } catch (error) {
     if (error instanceof BackupError && error.code === 'BACKUP_DIVERGED') {
       throw keeping(setBackText(place.pathOf(name)));
     }
     if (!signal.aborted) throw error;
-    progress.say('interrupted; nothing was kept');
+    account.progress.say('interrupted; nothing was kept');
     process.exitCode = signal.reason;
   }
 };
 
-const follow: Action = async (command, flags, progress) => {
+const follow: Action = async (command, flags, account) => {
   const { place, file } = await locate(`${command.args[0]!.replace(/(?<=.)\/*$/, '/')}`, flags);
   if (file !== null) throw new BackupError('BAD_PLACE', 'an archive needs a folder or a prefix');
   const source = await sourceOf(command, flags, TIMEOUT_MS);
@@ -201,21 +203,23 @@ const follow: Action = async (command, flags, progress) => {
   if (isNew && !flags.allowPlain) await demandRecipients({ place, file });
   const { interval: intervalMs, snapshotEvery: snapshotEveryMs, keep: keepMs, metrics } = flags;
   const options = { intervalMs, snapshotEveryMs, keepMs, bufferBytes: flags.buffer };
-  let follower = await Archiver.open(place, source, options, progress);
+  let follower = await Archiver.open(place, source, options, account);
   const server = metrics === undefined ? null : await serveMetrics(() => follower, metrics);
   const stop = stopSignal();
   const served = metrics === undefined ? '' : `, metrics at ${addressText(metrics)}`;
-  progress.say(`archiving cluster ${shortId(source.cluster)} to ${place.pathOf('')}${served}`);
+  account.progress.say(
+    `archiving cluster ${shortId(source.cluster)} to ${place.pathOf('')}${served}`,
+  );
   const kept = follower.writer.keepMs;
-  progress.say(
+  account.progress.say(
     kept === undefined
       ? 'warning: the archive names no retention, so it grows until one run gives it, as with --keep 7d'
       : `keeping ${exactDurationText(kept)}`,
   );
   if (place.recipients !== undefined) {
-    progress.say(`encrypting to ${labelsText(place.recipients.labels)}`);
+    account.progress.say(`encrypting to ${labelsText(place.recipients.labels)}`);
     if (follower.writer.archive.fulls.some(({ manifest }) => manifest.recipients === undefined)) {
-      progress.say('note: the earlier files in this place stay unencrypted');
+      account.progress.say('note: the earlier files in this place stay unencrypted');
     }
   }
   try {
@@ -225,43 +229,47 @@ const follow: Action = async (command, flags, progress) => {
       if (server === null || stop.aborted) throw mismatch;
       // Only a process that stays can keep its alert firing.
       const status = printFailure(mismatch);
-      progress.say('nothing is archived now. This process stays to serve apex_backup_diverged');
+      account.progress.say(
+        'nothing is archived now. This process stays to serve apex_backup_diverged',
+      );
       if (!(await follower.untilSameHistory(stop))) {
         process.exitCode = status;
         return;
       }
-      progress.say('the cluster has the history of the archive again, so archiving goes on');
-      follower = await Archiver.open(place, source, options, progress);
+      account.progress.say(
+        'the cluster has the history of the archive again, so archiving goes on',
+      );
+      follower = await Archiver.open(place, source, options, account);
     }
   } finally {
     server?.close().closeAllConnections();
   }
   await demandListed(place, headName(source.cluster));
-  progress.say('stopped; everything that was read is stored');
+  account.progress.say('stopped; everything that was read is stored');
 };
 
-const list: Action = async (command, flags, progress) => {
-  const archives = await archivesOf(command, flags, progress);
-  progress.print(listingText(archives.flatMap(rowsOf), formOf(flags.output)));
+const list: Action = async (command, flags, account) => {
+  const archives = await archivesOf(command, flags, account.progress);
+  account.progress.print(listingText(archives.flatMap(rowsOf), formOf(flags.output)));
   for (const { id } of archives.filter(({ head }) => head?.hasDiverged)) {
-    progress.say(`note: cluster ${id}: ${DIVERGED_TEXT}`);
+    account.progress.say(`note: cluster ${id}: ${DIVERGED_TEXT}`);
   }
 };
 
-const verify: Action = async (command, flags, progress) => {
-  const account = accountOf(progress);
+const verify: Action = async (command, flags, account) => {
   account.allow(flags.allowMissing);
   let [count, checked, passed] = [0, 0, 0];
-  for (const archive of await archivesOf(command, flags, progress)) {
+  for (const archive of await archivesOf(command, flags, account.progress)) {
     const [cold, held] = [new Set<string>(), new Map<string, number>()];
-    const faults = await verifyArchive(archive, progress, cold, held);
-    for (const name of cold) progress.print(`cold: ${escapeControls(archive.place.pathOf(name))}`);
+    const faults = await verifyArchive(archive, account.progress, cold, held);
+    for (const name of cold)
+      account.progress.print(`cold: ${escapeControls(archive.place.pathOf(name))}`);
     const lacks = holesOf(archive).flatMap((it) => (it.isGap ? `gap: ${holeText(it)}` : []));
     if (archive.head?.hasDiverged) lacks.push(`diverged: ${DIVERGED_TEXT}`);
-    for (const line of lacks) progress.print(line);
+    for (const line of lacks) account.progress.print(line);
     account.miss({ part: 'moments', text: null, count: lacks.length });
     account.miss({ part: 'cold files', text: null, count: cold.size });
-    for (const fault of faults) progress.print(`fault: ${escapeControls(fault)}`);
+    for (const fault of faults) account.progress.print(`fault: ${escapeControls(fault)}`);
     const [fulls = 0, logs = 0] = [archive.fulls, archive.logs].map(
       (files) => files.filter(({ name }) => !cold.has(name)).length,
     );
@@ -270,9 +278,9 @@ const verify: Action = async (command, flags, progress) => {
     const isAllCold = cold.size > 0 && fulls + logs === 0;
     const isChecked = !isAllCold && (cold.size === 0 || account.allows('cold files'));
     if (faults.length === 0 && isChecked && (lacks.length === 0 || account.allows('moments')))
-      progress.print(`ok: cluster ${archive.id}, ${files}${rest}`);
+      account.progress.print(`ok: cluster ${archive.id}, ${files}${rest}`);
     const parts = [...held].map(([part, items]) => `${part} ${items}`);
-    if (parts.length > 0) progress.say(`the newest snapshot holds: ${parts.join(', ')}`);
+    if (parts.length > 0) account.progress.say(`the newest snapshot holds: ${parts.join(', ')}`);
     count += faults.length;
     checked += fulls + logs;
     passed += cold.size;
@@ -281,28 +289,29 @@ const verify: Action = async (command, flags, progress) => {
   if (checked === 0 && passed > 0) throw new BackupError('BACKUP_COLD', 'no file could be checked');
 };
 
-const history: Action = async (command, flags, progress) => {
-  const archive = chooseArchive(await archivesOf(command, flags, progress));
-  accountOf(progress).allow(flags.allowMissing);
-  const since = flags.since === undefined ? 0 : msOf('--since', flags.since, progress);
-  const until = flags.until === undefined ? Infinity : msOf('--until', flags.until, progress);
+const history: Action = async (command, flags, account) => {
+  const archive = chooseArchive(await archivesOf(command, flags, account.progress));
+  account.allow(flags.allowMissing);
+  const since = flags.since === undefined ? 0 : msOf('--since', flags.since, account.progress);
+  const until =
+    flags.until === undefined ? Infinity : msOf('--until', flags.until, account.progress);
   for (const hole of holesOf(archive).filter(({ from, to }) => to >= since && from <= until)) {
-    accountOf(progress).miss({ part: 'moments', text: `the archive lacks ${holeText(hole)}` });
+    account.miss({ part: 'moments', text: `the archive lacks ${holeText(hole)}` });
   }
-  for (const { error } of archive.unreadable) progress.say(`note: ${error.detail}`);
+  for (const { error } of archive.unreadable) account.progress.say(`note: ${error.detail}`);
   let wasLeased = false;
   const print = (event: KeyEvent): void => {
     wasLeased ||= event.state?.isLeased === true;
-    progress.print(flags.output === 'jsonl' ? eventJson(event) : eventText(event));
+    account.progress.print(flags.output === 'jsonl' ? eventJson(event) : eventText(event));
   };
   const [ofRedis, ofEtcd] = [new KeyLines(print), new KeyLines(print)];
   const report = (event: KeyEvent) =>
     (event.etcdRevision === undefined ? ofRedis : ofEtcd).add(event);
   const key = Buffer.from(command.args[1]!);
   const apis = { database: flags.etcd ? null : (flags.db ?? 0), wantsEtcd: flags.db === undefined };
-  await historyOf(archive, { key, ...apis, since, until, progress, report });
+  await historyOf(archive, { key, ...apis, since, until, progress: account.progress, report });
   if (!ofRedis.hasKey && !ofEtcd.hasKey) (flags.etcd ? ofEtcd : ofRedis).flush();
-  if (wasLeased) progress.say('note: a restore leaves the key out while it is leased');
+  if (wasLeased) account.progress.say('note: a restore leaves the key out while it is leased');
 };
 
 /** Holds back the snapshots that lack the key until it appears. So an API without that key prints nothing. */

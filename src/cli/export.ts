@@ -12,7 +12,7 @@ import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import type { Incompleteness } from '../core/features/follow/completeness.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
-import { accountOf } from '../transfer/account.ts';
+import type { Account } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { demandWhole, notesOn, usage } from '../transfer/failure.ts';
 import { CsvWriter } from '../transfer/files/csv.ts';
@@ -70,9 +70,9 @@ export function register(program: Command): void {
     .addOption(timeoutOption(TIMEOUT_MS));
   withAccess(command).action((path: string, flags: ExportFlags) => {
     const isRdb = flags.format === undefined ? /\.rdb$/i.test(path) : flags.format === 'rdb';
-    return runAction((progress) => {
-      accountOf(progress).allow(flags.allowMissing);
-      return isRdb ? exportRdb(path, command, progress) : exportTo(path, flags, progress);
+    return runAction((account) => {
+      account.allow(flags.allowMissing);
+      return isRdb ? exportRdb(path, command, account) : exportTo(path, flags, account);
     });
   });
 }
@@ -82,10 +82,10 @@ const patternOf = ({ match, prefix = '' }: ExportFlags): Buffer =>
 
 /** A file with gaps gets a name that is free, but never replaces another file. */
 const checkOf =
-  (path: string, format: Format | 'rdb', copy: { exported: number }, progress: Progress) =>
+  (path: string, format: Format | 'rdb', copy: { exported: number }, account: Account) =>
   async (file: FileHandle, isReplacing: boolean): Promise<void> => {
-    if (isReplacing) demandWhole(progress, `${path} stays as it was.`);
-    await demandKeysInFile(file, { format, keys: copy.exported }, progress);
+    if (isReplacing) demandWhole(account, `${path} stays as it was.`);
+    await demandKeysInFile(file, { format, keys: copy.exported }, account);
   };
 
 function report(keys: number, state: Incompleteness | null, progress: Progress): void {
@@ -93,7 +93,7 @@ function report(keys: number, state: Incompleteness | null, progress: Progress):
   progress.say(`exported ${countText(keys, 'key')}`);
 }
 
-async function exportRdb(path: string, command: Command, progress: Progress): Promise<void> {
+async function exportRdb(path: string, command: Command, account: Account): Promise<void> {
   const flags = command.opts<ExportFlags>();
   if (flags.delimiter !== undefined) throw usage('--delimiter needs --format csv.');
   if (path === '-') throw usage('an RDB file needs a name, because stdout lists what it lacks.');
@@ -109,7 +109,7 @@ async function exportRdb(path: string, command: Command, progress: Progress): Pr
   const copy = new RdbExport(
     {
       source,
-      progress,
+      account,
       patienceMs: flags.timeout,
       allowsIncomplete: flags.allowIncomplete === true,
     },
@@ -119,18 +119,18 @@ async function exportRdb(path: string, command: Command, progress: Progress): Pr
   await withOutput(
     path,
     (write) => withScratch(path, (scratch) => copy.run(write, scratch)),
-    checkOf(path, 'rdb', copy, progress),
+    checkOf(path, 'rdb', copy, account),
   );
-  report(copy.exported, copy.incomplete, progress);
+  report(copy.exported, copy.incomplete, account.progress);
 }
 
-async function exportTo(path: string, flags: ExportFlags, progress: Progress): Promise<void> {
-  const csv = csvWriterOf(path, flags, progress);
+async function exportTo(path: string, flags: ExportFlags, account: Account): Promise<void> {
+  const csv = csvWriterOf(path, flags, account.progress);
   if (flags.http !== undefined) throw usage('--http is only for an RDB file.');
   if (flags.redis8) throw usage('--redis-8 is only for an RDB file.');
   const pattern = patternOf(flags);
   const connection = new ClusterConnection(flags.nodes, flags.timeout, await accessOf(flags));
-  const copy = new FileExport(connection, csv, progress);
+  const copy = new FileExport(connection, csv, account);
   let incomplete: Incompleteness | null = null;
   const judge = async (): Promise<void> => {
     incomplete ??= await incompletenessAt(connection);
@@ -138,7 +138,7 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
   };
   const fill = async (output: Write): Promise<void> => {
     const write: Write = (text) => {
-      if (path === '-' && process.stdout.isTTY) progress.erase();
+      if (path === '-' && process.stdout.isTTY) account.progress.erase();
       return output(text);
     };
     // Excel reads a file as UTF-8 only if it has a byte-order mark.
@@ -147,7 +147,7 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
     // An importer may have emptied the cluster during the scan.
     await judge();
   };
-  const check = checkOf(path, csv === null ? 'jsonl' : 'csv', copy, progress);
+  const check = checkOf(path, csv === null ? 'jsonl' : 'csv', copy, account);
   try {
     await connection.open('--nodes');
     await judge();
@@ -155,7 +155,7 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
   } finally {
     connection.close();
   }
-  report(copy.exported, incomplete, progress);
+  report(copy.exported, incomplete, account.progress);
 }
 
 /** Null: JSON lines. */

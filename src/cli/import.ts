@@ -9,8 +9,8 @@ import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
-import { countText, type Progress } from '../terminal/progress.ts';
-import { accountOf } from '../transfer/account.ts';
+import { countText } from '../terminal/progress.ts';
+import type { Account } from '../transfer/account.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
 import { manifestAt } from '../transfer/aof/manifest.ts';
 import { ETCD_URL_FORM, isEtcdUrl } from '../transfer/etcd/url.ts';
@@ -100,16 +100,16 @@ export function register(program: Command): void {
   addTlsFlags(addLiveFlags(command)).addOption(toTls.helpGroup(ACCESS_HEADING));
   withAccess(command, ['tls']).action((source: string, flags: ImportFlags) => {
     const from = importerOf(source);
-    return runTransfer((progress) => {
+    return runTransfer((account) => {
       const { allowMissing = [], skipModuleData } = flags;
-      accountOf(progress).allow(skipModuleData ? [...allowMissing, 'module data'] : allowMissing);
+      account.allow(skipModuleData ? [...allowMissing, 'module data'] : allowMissing);
       if (flags.http && from !== fromCluster) throw usage('--http is only for an apex:// URL.');
       if (from !== fromFile) refuseSnapshotFlags(flags);
       const isTargetNamed = ['to', 'nodes'].some((name) =>
         ['cli', 'env'].includes(command.getOptionValueSource(name) ?? ''),
       );
       const to = command.getOptionValue('nodes') ?? flags.to;
-      return from(source, { ...flags, to, isTargetNamed }, progress);
+      return from(source, { ...flags, to, isTargetNamed }, account);
     });
   });
 }
@@ -124,7 +124,7 @@ const encoding = valueParser('a name such as windows-1252 or shift_jis', (name) 
   attempt(() => new TextDecoder(name).encoding),
 );
 
-async function fromRedis(text: string, flags: ImportFlags, progress: Progress): Promise<number> {
+async function fromRedis(text: string, flags: ImportFlags, account: Account): Promise<number> {
   const url = parseRedisUrl(text);
   // The message leaves out the text, which may hold a password.
   if (url === null) throw usage(`the source must be ${URL_FORM}. An etcd is ${ETCD_URL_FORM}.`);
@@ -138,14 +138,14 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   const { to } = flags;
   const handshakes = handshakesOf(flags, tls);
   if (step !== null) {
-    const skipsModuleData = accountOf(progress).allows('module data');
+    const skipsModuleData = account.allows('module data');
     const move = { redis: { ...redis, skipsModuleData }, flags, access, handshakes };
-    return await runStep(step, move, progress);
+    return await runStep(step, move, account);
   }
   const address = (await masterBySentinel(redis)) ?? url.address;
-  const origin = originOf(redis, progress);
-  const inventory = new Inventory(origin, progress);
-  const guard = guardOf(flags, access, progress);
+  const origin = originOf(redis, account);
+  const inventory = new Inventory(origin, account);
+  const guard = guardOf(flags, access, account.progress);
   const tally = { total: 0, copied: 0, skipped: 0 };
   let target: Target | null = null;
   try {
@@ -155,7 +155,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
     for (const { source, plan } of inventory.servers) {
       for (const { keys } of plan.copies) tally.total += keys;
       if (flags.match !== '*' || flags.db !== undefined || flags.force) continue;
-      await guardImport({ source, cluster, copies: plan.copies, progress }, () =>
+      await guardImport({ source, cluster, copies: plan.copies, progress: account.progress }, () =>
         Fence.openFor('redis', to, flags.timeout, access),
       );
     }
@@ -163,17 +163,18 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
     await watchOf(guard, () => visitRedis(visited, handshakes)).admit();
     const masters = inventory.servers.length;
     const where = masters > 1 ? ` on ${masters} masters` : '';
-    progress.say(`Redis has ${countText(tally.total, 'key')}${where}`);
+    account.progress.say(`Redis has ${countText(tally.total, 'key')}${where}`);
     for (const { source, plan } of inventory.servers)
-      await new RedisImport(source, target, tally, progress).run(plan, flags.match);
+      await new RedisImport(source, target, tally, account).run(plan, flags.match);
     await inventory.review();
     cluster.database = 0;
-    await declareAll(sendingTo(cluster), inventory.declarations, progress, flags.db);
-    await target.written.demandPresent(cluster, progress);
-    progress.say(`copied ${countText(tally.copied, 'key')}, skipped ${tally.skipped}`);
+    await declareAll(sendingTo(cluster), inventory.declarations, account, flags.db);
+    await target.written.demandPresent(cluster, account);
+    account.progress.say(`copied ${countText(tally.copied, 'key')}, skipped ${tally.skipped}`);
     return EXIT.OK;
   } catch (error) {
-    if (tally.copied) progress.say(`copied ${countText(tally.copied, 'key')}${repeatable(error)}`);
+    if (tally.copied)
+      account.progress.say(`copied ${countText(tally.copied, 'key')}${repeatable(error)}`);
     throw error;
   } finally {
     inventory.close();
@@ -185,13 +186,13 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
 
 const repeatable = (error: unknown): string => `${unsureText(error)}; it is safe to import again`;
 
-async function fromFile(path: string, flags: ImportFlags, progress: Progress): Promise<number> {
+async function fromFile(path: string, flags: ImportFlags, account: Account): Promise<number> {
   stepOf(flags, path);
   const stray = NEED_TLS.find((name) => flags[name] !== undefined);
   if (stray !== undefined)
     throw usage(`--${stray} is only for Redis. See --tls-ca for the cluster.`);
   const access = await accessOf({ ...flags, tls: flags.toTls ?? flags.tls });
-  const job = { flags, access, progress };
+  const job = { flags, access, account };
   const manifest = await manifestAt(path).catch(refusing(path, 'byte'));
   if (manifest !== null) refuseSnapshotFlags(flags);
   if (manifest !== null) return await fromManifest(manifest, job);
@@ -214,16 +215,16 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
 
 /** Null: its end has shown that it is an append-only file. */
 async function fromRecords(path: string, handle: FileHandle, job: FileJob): Promise<number | null> {
-  const { flags, access, progress } = job;
+  const { flags, access, account } = job;
   let target: Target | null = null;
   let copy: FileImport | null = null;
   try {
-    const source = await recordsIn(handle, path, flags, progress).catch(refusing(path, 'byte'));
+    const source = await recordsIn(handle, path, flags, account).catch(refusing(path, 'byte'));
     const isDryRun = flags.dryRun === true;
     copy = new FileImport(source, { db: flags.db ?? null, pattern: flags.match, isDryRun });
     if (!isDryRun) target = await Target.open(flags.to, flags.timeout, access);
     try {
-      await copy.check(notesOn(progress));
+      await copy.check(notesOn(account.progress));
     } catch (error) {
       if (error instanceof CommandsFollow) return null;
       refusing(path, source.unit)(error);
@@ -234,18 +235,18 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
     if (target !== null) await copy.write(target.writer, target.written);
     // An index would count each key's work against the limit of its request, so the keys come first.
     const declarations = flags.match === '*' ? (source.declarations ?? []) : [];
-    await declareAll(target && sendingTo(target.connection), declarations, progress, flags.db);
+    await declareAll(target && sendingTo(target.connection), declarations, account, flags.db);
     const rdb = source instanceof RdbRecords ? source : null;
     const loaded = target === null ? 0 : ((await rdb?.loadLibraries(target.connection)) ?? 0);
     if (loaded > 0)
-      progress.say(`loaded ${countText(loaded, 'library', 'libraries')} of functions`);
-    await target?.written.demandPresent(target.connection, progress);
+      account.progress.say(`loaded ${countText(loaded, 'library', 'libraries')} of functions`);
+    await target?.written.demandPresent(target.connection, account);
     const summary = target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary;
     const skipped = rdb?.skipped ?? 0;
-    progress.say(skipped > 0 ? `${summary}; skipped ${skipped}` : summary);
+    account.progress.say(skipped > 0 ? `${summary}; skipped ${skipped}` : summary);
     return EXIT.OK;
   } catch (error) {
-    if (copy?.imported) progress.say(`${copy.summary}${repeatable(error)}`);
+    if (copy?.imported) account.progress.say(`${copy.summary}${repeatable(error)}`);
     if (!(error instanceof FileFault)) throw error;
     throw new TransferFailure(EXIT.ERROR, `${path} has changed since it was checked.`);
   } finally {
@@ -257,12 +258,12 @@ async function recordsIn(
   handle: FileHandle,
   path: string,
   flags: ImportFlags,
-  progress: Progress,
+  account: Account,
 ): Promise<RecordSource> {
   const rdb = await RdbFile.of(handle);
   if (rdb !== null && flags.encoding) throw usage('--encoding is only for a text file.');
-  if (rdb !== null) return new RdbRecords(rdb, progress);
+  if (rdb !== null) return new RdbRecords(rdb, account);
   if (/\.rdb(\.gz)?$/i.test(path)) throw new FileFault('it does not start as an RDB file does', 0);
   const file = await TextFile.of(handle, flags.encoding ?? 'utf-8');
-  return textRecords(file, formatOfName(path), progress);
+  return textRecords(file, formatOfName(path), account);
 }

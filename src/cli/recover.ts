@@ -11,10 +11,9 @@ import { type FullManifest, fullName } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { recover } from '../backup/survivors.ts';
 import { attempt } from '../base/attempt.ts';
-import type { Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import type { Moment } from '../terminal/time.ts';
-import { accountOf } from '../transfer/account.ts';
+import type { Account } from '../transfer/account.ts';
 import { demandWhole } from '../transfer/failure.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
 import {
@@ -62,15 +61,13 @@ export function register(program: Command): void {
       moment,
     );
   withPlaceFlags(withEntryFlags(command)).action((paths: string[], flags: Flags) =>
-    runAction((progress) => withWatchdog(() => run(paths, flags, progress))),
+    runAction((account) => withWatchdog(() => run(paths, flags, account))),
   );
 }
 
-async function run(paths: string[], flags: Flags, progress: Progress): Promise<void> {
+async function run(paths: string[], flags: Flags, account: Account): Promise<void> {
   // A run that only reports makes no copy, so it has no gap.
-  accountOf(progress).allow(
-    flags.to === undefined ? ['latest writes', 'keys'] : flags.allowMissing,
-  );
+  account.allow(flags.to === undefined ? ['latest writes', 'keys'] : flags.allowMissing);
   const location = flags.to === undefined ? null : await locate(flags.to, flags);
   const folder = `${realPath(location?.place.pathOf('') ?? '/')}/`;
   const inside = paths.flatMap(directoriesIn).find((it) => folder.startsWith(`${realPath(it)}/`));
@@ -78,12 +75,12 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
     throw new BackupError('BAD_PLACE', `--to is inside ${inside}, which must stay as it is`);
   }
   if (location !== null && !flags.allowPlain) await demandRecipients(location);
-  const time = flags.at === undefined ? null : msOf('--at', flags.at, progress);
-  const omissions = omissionsOf(flags, progress);
+  const time = flags.at === undefined ? null : msOf('--at', flags.at, account.progress);
+  const omissions = omissionsOf(flags, account.progress);
   const allowsIncomplete = flags.allowIncomplete === true;
   // An operator who leaves entries out means to get an older state.
   const isChecked = flags.force && !allowsIncomplete && time === null && omissions === null;
-  const old = location !== null && isChecked ? await replacedIn(location, progress) : null;
+  const old = location !== null && isChecked ? await replacedIn(location, account.progress) : null;
   const destination = async (cluster: string, ms: number) => {
     if (location === null) return null;
     const { place } = location;
@@ -91,12 +88,13 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
     const check = (next: FullManifest) => old && demandSuccessor(place.pathOf(name), old, next);
     return { place, name, check };
   };
-  const recovery = { paths, progress, destination, allowsIncomplete };
+  const recovery = { paths, account, destination, allowsIncomplete };
   const result = await recover(recovery, { omissions, time });
   if (location !== null && flags.allowPlain) await removeOutline(location);
-  if (result === null) progress.say('nothing was written; name a place with --to');
-  else progress.print(escapeControls(writtenText(result.place.pathOf(result.name), result)));
-  demandWhole(progress, 'The file has all that these directories have, and can be restored.');
+  if (result === null) account.progress.say('nothing was written; name a place with --to');
+  else
+    account.progress.print(escapeControls(writtenText(result.place.pathOf(result.name), result)));
+  demandWhole(account, 'The file has all that these directories have, and can be restored.');
 }
 
 /** The absolute path without symbolic links. Its last folders need not exist yet. */

@@ -33,7 +33,7 @@ import { listText } from '../operator/groups/texts.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
-import { accountOf } from '../transfer/account.ts';
+import type { Account } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { demandWhole } from '../transfer/failure.ts';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../transfer/safety/open-copy.ts';
@@ -187,7 +187,7 @@ export function register(program: Command): void {
     const misuse = misuseIn(flags);
     if (misuse !== null) command.error(`error: ${misuse}`);
     const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
-    return runAction((progress) => withWatchdog(() => restore(place, flags, http, progress)));
+    return runAction((account) => withWatchdog(() => restore(place, flags, http, account)));
   });
 }
 
@@ -222,15 +222,15 @@ async function restore(
   place: string,
   flags: Flags,
   http: () => readonly Address[],
-  progress: Progress,
+  account: Account,
 ) {
-  accountOf(progress).allow(flags.allowMissing);
-  const archives = await findArchives(await locate(place, flags), flags.cluster, progress);
+  account.allow(flags.allowMissing);
+  const archives = await findArchives(await locate(place, flags), flags.cluster, account.progress);
   const access = await accessOf(flags);
   const { timeout: timeoutMs, match } = flags;
   const routes = await routesOf(flags.nodes, access);
   const reached = { nodes: flags.nodes, access, timeoutMs };
-  const login = new RestoreLogin(reached, flags.allowOpenCopy === true, progress);
+  const login = new RestoreLogin(reached, flags.allowOpenCopy === true, account.progress);
   const newClient = () => {
     const options = clientOptionsOf({ ...routes.access, login: login.access.login });
     return new ApexClient(routes.addresses, { ...options, timeoutMs });
@@ -242,20 +242,20 @@ async function restore(
   ];
   const etcdTarget = new EtcdTarget(routes.addresses, routes.access, timeoutMs);
   try {
-    const omissions = omissionsOf(flags, progress);
-    const complete = await planOf(archives, flags, target, progress);
+    const omissions = omissionsOf(flags, account.progress);
+    const complete = await planOf(archives, flags, target, account);
     const plan = await decryptablePlan(
       omissions === null ? complete : planWithout(complete, omissions),
-      progress,
+      account.progress,
     );
     const allowsIncomplete = flags.allowIncomplete === true;
-    const job = { plan, target, progress, isDryRun: flags.dryRun === true, allowsIncomplete };
+    const job = { plan, target, account, isDryRun: flags.dryRun === true, allowsIncomplete };
     admitFiles(job);
     const { before } = flags;
     const when = before
       ? `before revision ${revisionsText(before)}`
       : `as of ${timeText(plan.time)}`;
-    progress.say(`reading cluster ${plan.archive.id} ${when}`);
+    account.progress.say(`reading cluster ${plan.archive.id} ${when}`);
     if (match !== undefined || flags.keepUsers) await login.demandClosed(job);
     if (match === undefined) {
       const secure = async (users: readonly string[]): Promise<void> => {
@@ -268,21 +268,23 @@ async function restore(
         keepsUsers: flags.keepUsers === true,
         takesOldUsers: flags.oldUsers === true,
         skipsRefusedIndexes:
-          flags.skipRefusedIndexes === true || accountOf(progress).allows(SEARCH_DECLARATIONS),
+          flags.skipRefusedIndexes === true || account.allows(SEARCH_DECLARATIONS),
       };
       reportWhole(
         await restoreWhole({ ...job, ...choices, changeSettings, secure }),
         job.isDryRun,
-        progress,
+        account.progress,
       );
-      if (!job.isDryRun) demandWhole(progress, 'The cluster is open, and has all the rest.');
+      if (!job.isDryRun) demandWhole(account, 'The cluster is open, and has all the rest.');
     } else {
       const [pattern, database] = [Buffer.from(match), flags.db ?? null];
       const overwrites = flags.overwrite === true;
       const words = ['RESTORE', match, 'FROM', plan.archive.id, ...when.split(' ')];
       words.push(...choicesOf(flags));
       if (!job.isDryRun && !(await target.note(words))) {
-        progress.say('note: without the right admin, this restore is not in the audit trail');
+        account.progress.say(
+          'note: without the right admin, this restore is not in the audit trail',
+        );
       }
       const confirm = async () =>
         !flags.stopAtQueues &&
@@ -305,8 +307,8 @@ async function restore(
         deletesNewer: flags.deleteNewer === true,
       };
       const report = await restoreMatching({ ...job, ...choices, written, etcd });
-      await written.demandPresent(connection, progress);
-      reportMatch(report, flags, progress);
+      await written.demandPresent(connection, account);
+      reportMatch(report, flags, account.progress);
     }
   } finally {
     connection.close();
@@ -341,9 +343,9 @@ async function planOf(
   archives: Archive[],
   flags: Flags,
   target: Target,
-  progress: Progress,
+  account: Account,
 ): Promise<Plan> {
-  const ms = flags.at === undefined ? null : msOf('--at', flags.at, progress);
+  const ms = flags.at === undefined ? null : msOf('--at', flags.at, account.progress);
   const status =
     archives.length > 1 ? await target.status(0).catch(expecting('FORBIDDEN', 'READ_ONLY')) : null;
   const own = status === null || status instanceof BackupError ? null : shortId(status.cluster);
@@ -357,16 +359,18 @@ async function planOf(
   if (flags.before !== undefined) return planBefore(archive, flags.before);
   const plan = ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
   if (ms === null) {
-    for (const note of notesOn(plan)) progress.say(`note: ${note}`);
+    for (const note of notesOn(plan)) account.progress.say(`note: ${note}`);
     // Every group of the plan may come from a later backup of the cluster's new history.
     const isOfLog = plan.groups.some(({ bases }) => bases[0]!.manifest.origin === 'follow');
     if (archive.head?.hasDiverged && isOfLog) {
-      accountOf(progress).miss({ part: 'latest writes', text: DIVERGED_TEXT, count: null });
-      demandWhole(progress, 'Nothing was written.');
+      account.miss({ part: 'latest writes', text: DIVERGED_TEXT, count: null });
+      demandWhole(account, 'Nothing was written.');
     }
   }
   for (const { name } of archive.unreadable.filter(isCold)) {
-    progress.say(`note: passing over ${archive.place.pathOf(name)}, which is in cold storage`);
+    account.progress.say(
+      `note: passing over ${archive.place.pathOf(name)}, which is in cold storage`,
+    );
   }
   return plan;
 }

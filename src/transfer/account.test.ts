@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { HOLDINGS } from '../core/apply/features.ts';
 import { Progress } from '../terminal/progress.ts';
-import { accountOf, PARTS, wordOfPart } from './account.ts';
+import { Account, PARTS, wordOfPart } from './account.ts';
 import { runTransfer } from './failure.ts';
 import { carriageOf, PATHS } from './paths.ts';
 
@@ -9,10 +9,10 @@ afterEach(() => {
   process.exitCode = undefined;
 });
 
-async function ending(tool: (account: ReturnType<typeof accountOf>) => void) {
+async function ending(tool: (account: Account) => void) {
   const lines: string[] = [];
   const progress = new Progress({ write: (text) => lines.push(text.trimEnd()) });
-  await runTransfer(async () => void tool(accountOf(progress)), progress);
+  await runTransfer(async (account) => void tool(account), new Account(progress));
   return { status: process.exitCode, lines };
 }
 

@@ -27,6 +27,8 @@ export const wordOfPart = (part: SourcePart): string =>
   nameOfPart(part).replace("'s", '').replaceAll(' ', '-');
 
 export class Account {
+  /** The run's printer, which also prints the gaps. */
+  readonly progress: Progress;
   /** The parts that --allow-missing names. It is null in a command without that flag. */
   #allowed: readonly SourcePart[] | null = null;
   /** The items of the inventory that are still open, by the name of their part and their own. */
@@ -34,10 +36,9 @@ export class Account {
   /** The number of unaccepted gaps in each part. NaN is a number that the tool cannot find out. */
   readonly #counts = new Map<SourcePart, number>();
   readonly #lines = new Map<SourcePart, number>();
-  readonly #progress: Progress;
 
   constructor(progress: Progress) {
-    this.#progress = progress;
+    this.progress = progress;
   }
 
   /** A command that has --allow-missing passes its value, also if the user did not give it. */
@@ -64,9 +65,9 @@ export class Account {
     if (count === 0) return;
     const lines = this.#lines.get(part) ?? 0;
     if (text !== null) this.#lines.set(part, lines + 1);
-    if (text !== null && lines < LINES_MAX) this.#progress.say(text);
+    if (text !== null && lines < LINES_MAX) this.progress.say(text);
     if (text !== null && lines === LINES_MAX)
-      this.#progress.say(`further gaps in ${nameOfPart(part)} are only counted`);
+      this.progress.say(`further gaps in ${nameOfPart(part)} are only counted`);
     if (isAccepted || this.allows(part)) return;
     this.#counts.set(part, (this.#counts.get(part) ?? 0) + (count ?? Number.NaN));
   }
@@ -89,12 +90,4 @@ export class Account {
     const cause = `the result is not whole. Missing or changed: ${parts.join(', ')}.`;
     return [cause, effect, advice].filter(Boolean).join(' ');
   }
-}
-
-const ACCOUNTS = new WeakMap<Progress, Account>();
-
-/** Each run of a tool has one Progress, which all of its steps share. */
-export function accountOf(progress: Progress): Account {
-  if (!ACCOUNTS.has(progress)) ACCOUNTS.set(progress, new Account(progress));
-  return ACCOUNTS.get(progress)!;
 }

@@ -60,7 +60,7 @@ test('a restore of some keys', async () => {
   const [plan, target] = [await (await filledNode()).backUp(), await LoneNode.boot({ quotaBytes })];
   const [progress, pattern] = [new Transcript(), Buffer.from('*')];
   const choices = { pattern, database: null, overwrites: false, isDryRun: false, move: null };
-  const job = { plan, progress, target: new Target(target.client), ...choices };
+  const job = { plan, account: progress.account, target: new Target(target.client), ...choices };
   await expect(restoreMatching(job)).rejects.toThrow('the quota is used up');
   const stored = await target.run('DBSIZE');
   expect(progress.lines).toContain(`wrote ${stored} keys; it is safe to restore again`);

@@ -75,7 +75,7 @@ test('a backup restores them, as a whole and by a pattern', async () => {
   const { node, before } = await filled();
   const plan = await node.backUp();
   await node.run('DEL large', 'JSON.SET small $.b 3');
-  const job = { plan, progress: new Transcript(), target: new Target(node.client) };
+  const job = { plan, account: new Transcript().account, target: new Target(node.client) };
   const choices = { database: null, overwrites: true, isDryRun: false, move: null };
   const report = await restoreMatching({ ...job, ...choices, pattern: Buffer.from('*') });
   expect(report).toMatchObject({ restored: 1, overwritten: 1, equal: 1 });

@@ -3,7 +3,7 @@ import { AccessError } from '../client/access.ts';
 import { isLoss } from '../core/engine/cold/damage.ts';
 import { exitOnClosedStdout } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
-import { accountOf } from './account.ts';
+import { Account } from './account.ts';
 
 /** Ends a transfer of keys. The message names the cause and what to do. */
 export class TransferFailure extends Error {
@@ -45,25 +45,25 @@ export function unlessRefused(error: unknown): null {
 }
 
 /** Throws if the run has a gap that no flag accepts. `effect` is a sentence on what the tool has therefore not done. */
-export function demandWhole(progress: Progress, effect?: string): void {
-  const verdict = accountOf(progress).verdict(effect);
+export function demandWhole(account: Account, effect?: string): void {
+  const verdict = account.verdict(effect);
   if (verdict !== null) throw new TransferFailure(EXIT.ERROR, verdict);
 }
 
 /** Runs a command, and prints its failure. Unless it returns a status other than 0, its account decides. */
 export async function runTransfer(
-  run: (progress: Progress) => Promise<number | undefined>,
-  progress = new Progress(),
+  run: (account: Account) => Promise<number | undefined>,
+  account = new Account(new Progress()),
 ): Promise<void> {
   exitOnClosedStdout(EXIT.ERROR);
   try {
-    process.exitCode = (await run(progress)) ?? EXIT.OK;
-    if (process.exitCode === EXIT.OK) demandWhole(progress);
+    process.exitCode = (await run(account)) ?? EXIT.OK;
+    if (process.exitCode === EXIT.OK) demandWhole(account);
   } catch (error) {
-    progress.erase();
+    account.progress.erase();
     const failure = isLoss(error) ? new TransferFailure(EXIT.ERROR, LOST_VALUE) : error;
     if (!(failure instanceof TransferFailure)) throw error;
-    progress.say(`error: ${failure.message}`);
+    account.progress.say(`error: ${failure.message}`);
     process.exitCode = failure.exit;
   }
 }

@@ -66,7 +66,7 @@ test('the definitions that FT.INFO gives mean the same as the original ones', as
   const { declarations, gaps } = await indexesOfRedis(asRedis);
   expect([declarations.length, gaps]).toEqual([2, [expect.stringContaining('aliases')]]);
   const progress = new Transcript();
-  await declareAll(send, declarations, progress);
+  await declareAll(send, declarations, progress.account);
   expect(progress.lines).toEqual(['declared 2 search indexes']);
 });
 

@@ -17,9 +17,9 @@ import {
 import { readDefinition } from '../core/features/search/definitions/schema.ts';
 import { SEARCH_DECLARATIONS } from '../core/features/search/holding.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
-import { countText, type Progress } from '../terminal/progress.ts';
+import { countText } from '../terminal/progress.ts';
 import { escapeControls, printable } from '../terminal/quoting.ts';
-import { accountOf } from './account.ts';
+import type { Account } from './account.ts';
 import { listGap } from './listed-gaps.ts';
 import { askingBy, converse, waitingOn } from './talk.ts';
 
@@ -62,7 +62,7 @@ function meaningOf(declaration: Declaration): string {
 export async function declareAll(
   send: Send | null,
   declarations: readonly Declaration[],
-  progress: Progress,
+  account: Account,
   database = 0,
 ): Promise<void> {
   const failed: Declaration[] = [];
@@ -75,18 +75,21 @@ export async function declareAll(
     if (reason === null) continue;
     failed.push(declaration);
     const name = printable(latin1Bytes(identityOf(declaration)));
-    listGap(progress, SEARCH_DECLARATIONS, name, kindOf(declaration), reason);
+    listGap(account, SEARCH_DECLARATIONS, name, kindOf(declaration), reason);
   }
   const names = declarations.flatMap((it) => (!isIndex(it) || failed.includes(it) ? [] : it[1]!));
   if (send === null || names.length === 0) return;
-  progress.say(`declared ${countText(names.length, 'search index', 'search indexes')}`);
-  reportStalled(await converse(awaitBuilds(names, askingBy(send), waitingOn(progress))), progress);
+  account.progress.say(`declared ${countText(names.length, 'search index', 'search indexes')}`);
+  reportStalled(
+    await converse(awaitBuilds(names, askingBy(send), waitingOn(account.progress))),
+    account,
+  );
 }
 
 /** An index whose build waits for quota cannot be searched, so it is a gap. */
-export function reportStalled(names: readonly string[], progress: Progress): void {
+export function reportStalled(names: readonly string[], account: Account): void {
   for (const name of names)
-    accountOf(progress).miss({ part: SEARCH_DECLARATIONS, text: stalledText(name, printable) });
+    account.miss({ part: SEARCH_DECLARATIONS, text: stalledText(name, printable) });
 }
 
 /** Returns why the cluster lacks the declaration afterwards, or null. */

@@ -5,7 +5,7 @@ import type { Ask, Server, Talk, Voice, Wait } from '../core/features/talk.ts';
 import type { RespReply, Word } from '../core/protocol/resp/client.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { printable, shellWord } from '../terminal/quoting.ts';
-import { accountOf } from './account.ts';
+import type { Account } from './account.ts';
 import type { ClusterConnection } from './connection.ts';
 import { demand } from './follow/scan.ts';
 
@@ -46,9 +46,9 @@ export const waitingOn =
     return requesting(() => sleep(WAIT_MS));
   };
 
-export const voiceOf = (progress: Progress): Voice => ({
-  say: (line) => progress.say(line),
-  miss: (gap) => accountOf(progress).miss(gap),
+export const voiceOf = (account: Account): Voice => ({
+  say: (line) => account.progress.say(line),
+  miss: (gap) => account.miss(gap),
   printable,
   shellWord,
   countText,

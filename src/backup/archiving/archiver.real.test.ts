@@ -94,7 +94,7 @@ test('a buffer that fills while no stream is open is reported, once', async () =
   // The node refuses the stream. The file that ends the log before the gap then fills the buffer.
   const options = { intervalMs: 20, snapshotEveryMs: 1e9, keepMs: 1e9, bufferBytes: 1 };
   const [progress, abort] = [new Transcript(), new AbortController()];
-  const archiver = await Archiver.open(place, await node.source(), options, progress);
+  const archiver = await Archiver.open(place, await node.source(), options, progress.account);
   place.isDown = true;
   const running = archiver.run(abort.signal);
   onTestFinished(() => {

@@ -12,8 +12,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../client/access.ts';
 import { type Verdict, verdictOn } from '../../core/lineage.ts';
 import { CHUNK_HEAD_BYTES } from '../../operator/backup/types.ts';
-import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
+import type { Account } from '../../transfer/account.ts';
 import { ALLOW_FLAG, stateText } from '../../transfer/safety/complete-source.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { takeFull } from '../full.ts';
@@ -47,7 +48,7 @@ export class Archiver {
   hasDiverged: boolean;
   readonly #source: Source;
   readonly #options: FollowOptions;
-  readonly #progress: Progress;
+  readonly #account: Account;
   readonly #upkeep: Upkeep;
   readonly #restarts: RestartCheck;
   readonly #tails: GroupTail[] = [];
@@ -60,27 +61,27 @@ export class Archiver {
   /** Only storing clears it, because a file that is being compressed fills the buffer for a moment. */
   #hasSaidFull = false;
 
-  private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
+  private constructor(start: Start, source: Source, options: FollowOptions, account: Account) {
     const restorable = start.restorable ?? Date.now();
     this.#safeAt = performance.now() - Math.max(0, Date.now() - restorable);
     this.writer = new ArchiveWriter(start, source.cluster, options);
     this.hasDiverged = start.archive.head?.hasDiverged === true;
-    this.#upkeep = new Upkeep(this.writer, options, progress);
+    this.#upkeep = new Upkeep(this.writer, options, account.progress);
     this.#source = source;
     this.#options = options;
-    this.#progress = progress;
+    this.#account = account;
     const { signal } = this.#stopping;
     const lastEntries = () => this.#tails.map(({ received }) => received);
-    this.#restarts = new RestartCheck({ source, progress, signal, lastEntries });
+    this.#restarts = new RestartCheck({ source, progress: account.progress, signal, lastEntries });
     for (const { first: _, gaps: __, ...mark } of start.groups) {
       const emit = this.writer.add.bind(this.writer);
       this.#tails.push(new GroupTail(mark, start.filedUntil[mark.group]!, emit));
     }
   }
 
-  static async open(place: Place, source: Source, options: FollowOptions, progress: Progress) {
+  static async open(place: Place, source: Source, options: FollowOptions, account: Account) {
     useHelper();
-    return new Archiver(await startOf(place, source), source, options, progress);
+    return new Archiver(await startOf(place, source), source, options, account);
   }
 
   /** How much a restore from the archive would lose now. */
@@ -102,7 +103,7 @@ export class Archiver {
     this.writer.noteDivergence();
     await this.writer.finish().catch((error) => {
       if (!(error instanceof CommandError)) throw error;
-      this.#progress.say(`the last entries could not be stored: ${error.message}`);
+      this.#account.progress.say(`the last entries could not be stored: ${error.message}`);
     });
     throw divergence(place);
   }
@@ -162,14 +163,14 @@ export class Archiver {
     for (let said = '', pauseMs = 0; !signal.aborted;) {
       try {
         await step();
-        if (said !== '' && !signal.aborted) this.#progress.say(`${what} works again`);
+        if (said !== '' && !signal.aborted) this.#account.progress.say(`${what} works again`);
         [said, pauseMs] = ['', 0];
       } catch (error) {
         if (signal.aborted) return;
         if (!isRetried(error)) throw error;
         this.counts.failures++;
         if (said !== error.code)
-          this.#progress.say(`${what} fails, and is retried: ${error.message}`);
+          this.#account.progress.say(`${what} fails, and is retried: ${error.message}`);
         said = error.code;
         pauseMs = Math.min(Math.max(RETRY_MS.least, 2 * pauseMs), RETRY_MS.most);
         await this.#pause(pauseMs);
@@ -198,7 +199,7 @@ export class Archiver {
   #noteFullBuffer(): boolean {
     if (!this.#isFull) return false;
     if (!this.#hasSaidFull)
-      this.#progress.say(`the buffer is full with ${sizeText(this.writer.bufferedBytes)}`);
+      this.#account.progress.say(`the buffer is full with ${sizeText(this.writer.bufferedBytes)}`);
     this.#hasSaidFull = true;
     return true;
   }
@@ -231,7 +232,7 @@ export class Archiver {
     this.counts.gaps++;
     const entries = `entries ${before.index + 1} to ${mark.index} of group ${mark.group}`;
     const times = [before, mark].map((it) => timeText(clockOf(it))).join(' to ');
-    this.#progress.say(`BACKUP_GAP the nodes no longer have ${entries} (${times})`);
+    this.#account.progress.say(`BACKUP_GAP the nodes no longer have ${entries} (${times})`);
   }
 
   async #tick(tail: GroupTail): Promise<void> {
@@ -260,7 +261,7 @@ export class Archiver {
   #noteCompleteness(): void {
     if (!this.#source.hasHeardAll) return;
     const text = completenessText(this.#source);
-    if (text !== this.#said) this.#progress.say(text);
+    if (text !== this.#said) this.#account.progress.say(text);
     this.#said = text;
   }
 
@@ -273,7 +274,7 @@ export class Archiver {
     void this.ageMs;
     if (!this.#hasSaidFull || this.#isFull) return;
     this.#hasSaidFull = false;
-    this.#progress.say('the buffer has space again');
+    this.#account.progress.say('the buffer has space again');
   }
 
   async #keepUp(): Promise<void> {
@@ -294,15 +295,15 @@ export class Archiver {
     while (!isDue() && !signal.aborted) await this.#pause(5 * LOOK_EVERY_MS);
     if (signal.aborted) return;
     const { place } = writer.archive;
-    const [source, progress] = [this.#source, this.#progress];
+    const [source, account] = [this.#source, this.#account];
     const name = fullName(source.cluster, 'follow', Date.now());
     const earlier = this.#tails.map(({ received }) => received);
-    const taking = { source, progress, patienceMs: SNAPSHOT_PATIENCE_MS, signal, earlier };
+    const taking = { source, account, patienceMs: SNAPSHOT_PATIENCE_MS, signal, earlier };
     const allowsIncomplete = source.sparedApi !== null || undefined;
     const job = { place, name, origin: 'follow', check: () => this.#restarts.confirm() } as const;
     const written = await takeFull(job, { ...taking, allowsIncomplete });
     await writer.addBase(name);
-    progress.say(`took the snapshot ${place.pathOf(name)}, ${sizeText(written.bytes)}`);
+    account.progress.say(`took the snapshot ${place.pathOf(name)}, ${sizeText(written.bytes)}`);
   }
 
   /** The place may have a backup from before the cluster went back, with a higher index than the log. */
@@ -311,7 +312,7 @@ export class Archiver {
     for (let base = writer.base; base !== null && !this.#hasCheckedBase; base = writer.base) {
       const verdicts = await verdictsOn(base.manifest.groups, this.#source, this.#stopping.signal);
       if (!verdicts.includes('other')) break;
-      this.#progress.say(`note: ${base.path} has writes that the cluster has lost since`);
+      this.#account.progress.say(`note: ${base.path} has writes that the cluster has lost since`);
       writer.disown(base.name);
     }
     this.#hasCheckedBase = true;

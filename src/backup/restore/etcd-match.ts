@@ -20,7 +20,6 @@ import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { keyText } from '../../transfer/etcd/target.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { admitState } from '../incomplete.ts';
@@ -99,18 +98,19 @@ export class EtcdRestore {
 
   /** `total` is the number of matching keys, which is not 0. */
   async run(total: number): Promise<void> {
-    const { progress, move, isDryRun } = this.#job;
+    const { account, move, isDryRun } = this.#job;
     this.#checkSource();
     try {
       await this.#restoreMatches(total);
       if (move === null) await this.#handleNewer();
     } finally {
       const deleted = `${countText(this.#deleted, 'key')} created since`;
-      if (this.#deleted > 0) progress.say(`${isDryRun ? 'would delete' : 'deleted'} ${deleted}`);
+      if (this.#deleted > 0)
+        account.progress.say(`${isDryRun ? 'would delete' : 'deleted'} ${deleted}`);
       if (this.#revisions !== null) {
         const [first, last] = this.#revisions;
         const span = first === last ? `revision ${first}` : `revisions ${first} to ${last}`;
-        progress.say(`wrote etcd's keys in ${span}`);
+        account.progress.say(`wrote etcd's keys in ${span}`);
       }
     }
   }
@@ -123,7 +123,7 @@ export class EtcdRestore {
   }
 
   async #restoreMatches(total: number): Promise<void> {
-    const { pattern, move, progress } = this.#job;
+    const { pattern, move, account } = this.#job;
     const { keepsLeases } = this.#choices;
     for (const lease of keepsLeases ? leasesOf(etcdOf(this.#state)!) : [])
       this.#leases.set(lease.id, lease);
@@ -131,14 +131,14 @@ export class EtcdRestore {
     for (const { key, value, lease } of matchesIn(this.#state, pattern)) {
       const name = move === null ? key : concatBytes([move.prefix, key.subarray(move.cutBytes)]);
       await this.#add({ key: name, value, lease });
-      progress.show("restoring etcd's keys", ++done, total);
+      account.progress.show("restoring etcd's keys", ++done, total);
     }
     await this.#flush();
   }
 
   /** Deletes the matching keys that did not exist at that moment, or says that they stay (rule 3). */
   async #handleNewer(): Promise<void> {
-    const { progress } = this.#job;
+    const { account } = this.#job;
     if (this.#choices.deletesNewer) {
       for await (const key of this.#newerKeys()) await this.#add({ key, value: null, lease: 0n });
       return await this.#flush();
@@ -151,18 +151,18 @@ export class EtcdRestore {
     await counting().catch(expecting('FORBIDDEN'));
     if (count === 0) return;
     const keys = `${count} of etcd's keys ${count === 1 ? 'was' : 'were'} created since, such as ${example}`;
-    progress.say(`note: ${keys}. Such keys stay, unless you add --etcd --delete-newer`);
+    account.progress.say(`note: ${keys}. Such keys stay, unless you add --etcd --delete-newer`);
   }
 
   async *#newerKeys(): AsyncGenerator<Uint8Array> {
-    const { pattern, progress } = this.#job;
+    const { pattern, account } = this.#job;
     const { low, high } = boundsOf(literalStartOf(pattern));
     const [glob, { version }] = [new Glob(pattern), etcdOf(this.#state)!];
     const interval = { from: latin1(low), until: high && latin1(high) };
     let seen = 0;
     for await (const { key, lease } of this.#choices.target.keysIn(interval)) {
       if (lease === 0n && glob.matches(key, 0, key.length) && !version.find(key)) yield key;
-      progress.show(`looking for keys that were created since: ${++seen} read`, 0, 0);
+      account.progress.show(`looking for keys that were created since: ${++seen} read`, 0, 0);
     }
   }
 
@@ -221,20 +221,20 @@ export class EtcdRestore {
   }
 
   #record({ key }: Wish, outcome: Outcome): void {
-    const { progress, isDryRun } = this.#job;
+    const { account, isDryRun } = this.#job;
     if (outcome === 'deleted') this.#deleted++;
     else if (outcome !== 'spared') this.#report[outcome]++;
     if (outcome === 'leased') {
       const text = `etcd's key ${keyText(key)} had a lease, so only --keep-etcd-leases restores it`;
-      accountOf(progress).miss({ part: 'leased keys', text });
+      account.miss({ part: 'leased keys', text });
     }
     if (outcome === 'tooLong') {
       const remedy = 'Raise that with `kv config set etcd-max-request SIZE`, and restore again';
       const text = `etcd's key ${keyText(key)} exceeds the limit of a request. ${remedy}`;
-      accountOf(progress).miss({ part: ETCD_KEYS, text });
+      account.miss({ part: ETCD_KEYS, text });
     }
     const word =
       isDryRun && isWrite(outcome) ? WORDS[outcome] : outcome === 'conflict' ? outcome : null;
-    if (word !== null) progress.print(`${word}\tetcd\t${printable(key)}`);
+    if (word !== null) account.progress.print(`${word}\tetcd\t${printable(key)}`);
   }
 }

@@ -4,7 +4,6 @@ import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { newProgram, runProgram } from '../../cli/program.ts';
 import * as restoring from '../../cli/restore.ts';
 import { dump, EVERY_TYPE, FAR } from '../../cli/testing/every-type.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { Folder } from '../places/folder.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
@@ -24,7 +23,12 @@ async function start(...lines: Parameters<LoneNode['run']>) {
   const node = await LoneNode.boot();
   await node.run(...lines);
   const [plan, before, progress] = [await node.backUp(), await dump(node.client), new Transcript()];
-  const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('*') };
+  const job = {
+    plan,
+    account: progress.account,
+    target: new Target(node.client),
+    pattern: Buffer.from('*'),
+  };
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
   const restore = (given: Partial<MatchJob> = {}) =>
     restoreMatching({ ...job, ...choices, ...given });
@@ -88,13 +92,17 @@ test('a lease and its keys do not come back, and are a gap once they are gone', 
   const node = await LoneNode.boot();
   await node.lease('lease', 'attached');
   await node.run('SET plain 1');
-  const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
+  const job = {
+    plan: await node.backUp(),
+    account: new Transcript().account,
+    pattern: Buffer.from('*'),
+  };
   const choices = { database: null, overwrites: true, isDryRun: false, move: null };
   const restore = () => restoreMatching({ ...job, ...choices, target: new Target(node.client) });
   expect(await restore()).toEqual({ ...NONE, equal: 3 });
   await node.run('FLUSHALL');
   expect(await restore()).toEqual({ ...NONE, restored: 1, leased: 2 });
-  expect(accountOf(job.progress).verdict()).toContain('leased keys (2)');
+  expect(job.account.verdict()).toContain('leased keys (2)');
   expect(await node.run('KEYS *')).toEqual(['plain']);
 });
 
@@ -102,12 +110,16 @@ test('a missing index of ranges is one gap, if it covers a restored key in any g
   const node = await LoneNode.boot({ groupCount: 3 });
   const keys = Array.from({ length: 8 }, (_, n) => `SET a:${n} 1`);
   await node.run('INDEX ADD a:', 'INDEX ADD b:', 'INDEX ADD c:', 'SET c:1 1', ...keys);
-  const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
+  const job = {
+    plan: await node.backUp(),
+    account: new Transcript().account,
+    pattern: Buffer.from('*'),
+  };
   await node.run('INDEX REMOVE a:', 'INDEX REMOVE b:');
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
   await restoreMatching({ ...job, ...choices, target: new Target(node.client) });
-  expect(job.progress.lines.join()).toContain('lacks the index of a: in database 0');
-  expect(accountOf(job.progress).verdict()).toContain('changed: indexes (1).');
+  expect(job.account.progress.lines.join()).toContain('lacks the index of a: in database 0');
+  expect(job.account.verdict()).toContain('changed: indexes (1).');
 });
 
 test('a key that exceeds a limit of one request is a gap, and the others come back', async () => {
@@ -123,7 +135,7 @@ test('a key that exceeds a limit of one request is a gap, and the others come ba
   });
   expect(await restore()).toEqual({ ...NONE, restored: 1, tooLong: 1 });
   expect(progress.lines.join()).toMatch(/the key heavy in database 0: .*TRANSACTION_TOO_LARGE/);
-  expect(accountOf(progress).verdict()).toContain('keys (1)');
+  expect(progress.account.verdict()).toContain('keys (1)');
 });
 
 test('a changed key is a conflict, until it is overwritten', async () => {
@@ -168,7 +180,7 @@ test('one element of a large collection is a conflict', async () => {
   await node.run(['HSET', 'hash', ...pairs], ['ZADD', 'zset', ...pairs], 'HSET small a 1');
   const job = {
     plan: await node.backUp(),
-    progress: new Transcript(),
+    account: new Transcript().account,
     pattern: Buffer.from('*'),
   };
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
@@ -205,7 +217,7 @@ test.each([1, 3])(
       'SET user:7 old',
       'RPUSH user:all 7',
     );
-    const job = { plan: await node.backUp(), progress: new Transcript() };
+    const job = { plan: await node.backUp(), account: new Transcript().account };
     const choices = { database: null, overwrites: true, isDryRun: false, move: null };
     const target = new Target(node.client);
     const restore = (pattern: string) =>

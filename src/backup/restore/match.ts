@@ -12,7 +12,6 @@ import type { Gap } from '../../core/features/gap.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
@@ -89,7 +88,7 @@ export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
     const written = report.restored + report.overwritten;
     if (written > 0 && !job.isDryRun) {
       const count = `${countText(written, 'key')}${unsureText(error)}`;
-      job.progress.say(`wrote ${count}; it is safe to restore again`);
+      job.account.progress.say(`wrote ${count}; it is safe to restore again`);
     }
     throw error;
   });
@@ -104,13 +103,13 @@ interface Matches {
 }
 
 async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
-  const { plan, progress, database } = job;
+  const { plan, account, database } = job;
   const glob = new Glob(job.pattern);
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
   const isByTime = group.before === undefined;
   const load = isByTime ? replicaAt : replicaBefore;
-  const replica = await load(plan.archive, group, progress);
-  nameLost(replica.state, progress, wants);
+  const replica = await load(plan.archive, group, account.progress);
+  nameLost(replica.state, account, wants);
   const state = settled(leaveOutLost(replica));
   admitState(state, job, 'redis');
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
@@ -118,7 +117,7 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
 
 /** Looks at all groups before the first write. It stops at queues. */
 async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
-  const { plan, target, progress, move } = job;
+  const { plan, target, account, move } = job;
   const [changed, used] = [new ChangedQueues(), new Set<number>()];
   const window = new Window(BYTES_AT_ONCE);
   const looking = { ...job, isDryRun: true, overwrites: false };
@@ -132,16 +131,18 @@ async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
       await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
         const differs = !item.isLeased && (await restoreItem(looking, item)) === 'conflict';
         changed.note(item, stored.database, differs);
-        progress.show(`looking for queues with new jobs: ${++seen} keys read`, 0, 0);
+        account.progress.show(`looking for queues with new jobs: ${++seen} keys read`, 0, 0);
       });
     }
     await window.drain();
   }
   await changed.findNew(target, patternInCluster(job));
   if (changed.count === 0) return;
-  for (const line of await changed.warning(target, used, job.overwrites)) progress.say(line);
+  for (const line of await changed.warning(target, used, job.overwrites))
+    account.progress.say(line);
   if (job.allowsJobLoss) return;
-  if (job.isDryRun) return progress.say('Without --allow-job-loss, the restore stops here.');
+  if (job.isDryRun)
+    return account.progress.say('Without --allow-job-loss, the restore stops here.');
   if (await job.confirm?.()) return;
   throw new BackupError('RESTORE_QUEUES_IN_USE', 'nothing was written');
 }
@@ -153,7 +154,7 @@ function patternInCluster({ pattern, move }: MatchJob): Uint8Array {
 }
 
 async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
-  const { plan, progress, isDryRun } = job;
+  const { plan, account, isDryRun } = job;
   // Only one group is in memory at a time, so several are replayed twice.
   const only = plan.groups.length === 1 ? await matchesIn(job, plan.groups[0]!) : null;
   await checkAll(job, only);
@@ -173,9 +174,9 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
         if (isChange && !isDryRun) await job.written?.add(item.database, item.key, item.endsAt);
         if (verdict === 'conflict' || (isDryRun && isChange)) {
           const word = verdict === 'conflict' ? verdict : WORDS[verdict];
-          progress.print(`${word}\t${item.database}\t${printable(item.key)}`);
+          account.progress.print(`${word}\t${item.database}\t${printable(item.key)}`);
         }
-        progress.show('restoring the keys', ++done, total);
+        account.progress.show('restoring the keys', ++done, total);
       });
     }
     await window.drain();
@@ -191,15 +192,15 @@ async function restoreHoldings(
   missed: Set<string | null>,
 ) {
   const serving = {
-    ...voiceOf(job.progress),
+    ...voiceOf(job.account),
     miss(gap: Gap): void {
-      if (!missed.has(gap.text)) accountOf(job.progress).miss(gap);
+      if (!missed.has(gap.text)) job.account.miss(gap);
       missed.add(gap.text);
     },
     takesAll: (job.database ?? 0) === 0 && /^\*+$/.test(latin1(job.pattern)),
     isDryRun: job.isDryRun,
     ask: askingBy(async (words) => (await job.target.server(0).send([words]))[0]!),
-    wait: waitingOn(job.progress),
+    wait: waitingOn(job.account.progress),
   };
   for (const { restore } of HOLDINGS) {
     if (restore.afterSomeKeys) await converse(restore.afterSomeKeys(state, items, serving));
@@ -207,11 +208,11 @@ async function restoreHoldings(
 }
 
 async function restoreEtcdAlone(job: MatchJob, report: MatchReport): Promise<void> {
-  const { plan, progress } = job;
+  const { plan, account } = job;
   const { before } = job.etcd!;
   const { state } = await (before === null
-    ? replicaAt(plan.archive, plan.groups[CATALOG_GROUP]!, progress)
-    : replicaBeforeEtcd(plan.archive, before, progress));
+    ? replicaAt(plan.archive, plan.groups[CATALOG_GROUP]!, account.progress)
+    : replicaBeforeEtcd(plan.archive, before, account.progress));
   await restoreEtcd(job, state, report);
 }
 
@@ -220,7 +221,7 @@ async function restoreEtcdAlone(job: MatchJob, report: MatchReport): Promise<voi
  * Otherwise the undo of a FLUSHALL would bring back what Kubernetes has deleted since.
  */
 async function restoreEtcd(job: MatchJob, state: StoreState, report: MatchReport): Promise<void> {
-  const { etcd, pattern, database, plan, progress } = job;
+  const { etcd, pattern, database, plan, account } = job;
   const count = countEtcdMatches(state, pattern);
   if (count === 0) return;
   const isByTime = plan.groups.every(({ before }) => before === undefined);
@@ -234,10 +235,10 @@ async function restoreEtcd(job: MatchJob, state: StoreState, report: MatchReport
   }
   if (database !== null) return;
   // A revision of Redis' keys names a mistake that has not touched etcd's.
-  if (!isByTime) return progress.say(`note: the pattern also matched ${keys}`);
+  if (!isByTime) return account.progress.say(`note: the pattern also matched ${keys}`);
   const lacking = etcd ? await countEtcdLacking(state, pattern, etcd.target) : null;
   const text = `the pattern also matched ${keys}`;
-  accountOf(progress).miss({ part: ETCD_KEYS, text, count: lacking });
+  account.miss({ part: ETCD_KEYS, text, count: lacking });
 }
 
 const moved = (item: Item, { prefix, cutBytes, database }: Move): Item => ({
@@ -254,14 +255,14 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
     const text = isTooLong(key)
       ? longKeyText(key, database)
       : largePairText(key, database, 'the key');
-    accountOf(job.progress).miss({ part: 'keys', text });
+    job.account.miss({ part: 'keys', text });
     return 'tooLong';
   }
   const found = await compare(target, item);
   if (found === 'equal') return found;
   if (item.isLeased) {
     const text = `${nameOf(item)} is left out, because its lease may have another holder by now`;
-    accountOf(job.progress).miss({ part: 'leased keys', text });
+    job.account.miss({ part: 'leased keys', text });
     return 'leased';
   }
   // A producer may add a job at any time, so a missing queue is written only while it stays missing.
@@ -273,7 +274,7 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   } catch (error) {
     // A search index may need more work for one key than a request may do, unlike its build.
     if (!(error instanceof TooLarge)) throw error;
-    accountOf(job.progress).miss({ part: 'keys', text: `${nameOf(item)}: ${error.message}` });
+    job.account.miss({ part: 'keys', text: `${nameOf(item)}: ${error.message}` });
     return 'tooLong';
   }
   return found === 'missing' ? 'restored' : 'overwritten';

@@ -34,7 +34,7 @@ describe.each([1, 2])('groups: %d', (groups) => {
   async function restore(source: LoneNode, given?: LoneNode) {
     const [target, progress] = [given ?? (await boot(defaultQuotaBytes(groups))), new Transcript()];
     const changeSettings = (change: object) => configure(target, change);
-    await target.restore(await source.backUp(), { progress, changeSettings });
+    await target.restore(await source.backUp(), { account: progress.account, changeSettings });
     expect(await target.run('STRLEN key')).toBe(await source.run('STRLEN key'));
     const { quota } = await new Target(target.client).status(0);
     return { quota, notes: progress.lines.filter((line) => line.includes('quota')) };
@@ -60,7 +60,10 @@ describe.each([1, 2])('groups: %d', (groups) => {
 
   test("a dry run warns that the backup fills the cluster's own quota", async () => {
     const [source, target, progress] = [await fullSource(), await boot(MIB), new Transcript()];
-    const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
+    const report = await target.restore(await source.backUp(), {
+      account: progress.account,
+      isDryRun: true,
+    });
     expect(report!.settings.quota).toBeUndefined();
     expect(progress.lines).toContainEqual(expect.stringContaining('kv config set quota 2MiB'));
   });

@@ -33,7 +33,7 @@ export async function chooseQuota(job: Job, first: StoreState, status: GroupStat
   const named = (quota: number, cause: string | null): number => {
     const now = totalText(quota, groups);
     const change = `goes from ${sizeText(total)} to ${now}, because ${cause}`;
-    job.progress.say(`note: the quota ${cause === null ? `stays ${now}` : change}`);
+    job.account.progress.say(`note: the quota ${cause === null ? `stays ${now}` : change}`);
     return quota;
   };
   const share = Math.ceil(total / groups);
@@ -88,7 +88,9 @@ export async function enlargeQuota(
   const effect = isFree
     ? `so it becomes ${totalText(raised, groups)}`
     : `${risk}. \`kv config set quota ${raised / MIB}MiB\` makes room`;
-  job.progress.say(`note: the backup fills the quota of ${sizeText(quota * groups)}, ${effect}`);
+  job.account.progress.say(
+    `note: the backup fills the quota of ${sizeText(quota * groups)}, ${effect}`,
+  );
   return isFree ? raised : quota;
 }
 
@@ -119,7 +121,7 @@ export const bytesBesideKeys = ({ tables }: StoreState): number =>
 
 /** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
 async function fullestBytes(job: Job, loaded: StoreState, status: GroupStatus) {
-  const { plan, progress } = job;
+  const { plan, account } = job;
   const ring = ringIn(status);
   const bytes = Array.from({ length: status.groups }, () => 0);
   let besideKeys = 0;
@@ -127,7 +129,7 @@ async function fullestBytes(job: Job, loaded: StoreState, status: GroupStatus) {
     const isLoaded = group.group === loaded.config.group;
     const state = isLoaded
       ? loaded
-      : settled(leaveOutLost(await replicaAt(plan.archive, group, progress)));
+      : settled(leaveOutLost(await replicaAt(plan.archive, group, account.progress)));
     for (const item of itemsOf(state, group.time, () => true, status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;

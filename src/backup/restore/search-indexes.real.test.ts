@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { DOCUMENT_MAX } from '../../core/features/search/index/collector.ts';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { restoreMatching } from './match.ts';
 import { Target } from './target.ts';
@@ -35,7 +34,9 @@ test('a restore declares the search indexes that fit its groups, and leaves out 
     /cannot hold the search index books, the alias/,
   );
   expect(await spread.run('DBSIZE')).toBe(0);
-  expect(await spread.restore(plan, { progress, skipsRefusedIndexes: true })).toMatchObject({
+  expect(
+    await spread.restore(plan, { account: progress.account, skipsRefusedIndexes: true }),
+  ).toMatchObject({
     searchIndexes: 1,
     undeclared: 2,
   });
@@ -66,8 +67,14 @@ test.each([1, 3])(
     async function restore(pattern: string) {
       const [progress, target] = [new Transcript(), new Target(node.client)];
       const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-      await restoreMatching({ plan, progress, target, pattern: Buffer.from(pattern), ...choices });
-      return { verdict: accountOf(progress).verdict(), said: progress.lines.join('\n') };
+      await restoreMatching({
+        plan,
+        account: progress.account,
+        target,
+        pattern: Buffer.from(pattern),
+        ...choices,
+      });
+      return { verdict: progress.account.verdict(), said: progress.lines.join('\n') };
     }
     await node.run('FLUSHALL');
     expect(await restore('{a}:*')).toEqual({
@@ -100,7 +107,13 @@ test('a restore and an undo bring back synonyms, but add none to another index o
     await node.run('FLUSHALL', ...lines);
     const [progress, target] = [new Transcript(), new Target(node.client)];
     const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-    await restoreMatching({ plan, progress, target, pattern: Buffer.from('*'), ...choices });
+    await restoreMatching({
+      plan,
+      account: progress.account,
+      target,
+      pattern: Buffer.from('*'),
+      ...choices,
+    });
     return node.run('FT.SYNDUMP books');
   }
   expect(await undoAfter()).toEqual(dump);
@@ -119,9 +132,9 @@ test('a restore and the undo of a flush take an oversized document, which an exi
   async function undoAfter(line: string): Promise<string> {
     await source.run(line);
     const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-    const job = { plan, progress: new Transcript(), target: new Target(source.client) };
+    const job = { plan, account: new Transcript().account, target: new Target(source.client) };
     await restoreMatching({ ...job, pattern: Buffer.from('*'), ...choices });
-    return job.progress.lines.join();
+    return job.account.progress.lines.join();
   }
   await undoAfter('FLUSHALL');
   expect(await found(source, 'books')).toBe(1);

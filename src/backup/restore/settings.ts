@@ -8,7 +8,6 @@ import { wordsToGet } from '../../core/features/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import { type Assignment, type SettingValues, valuesFrom } from '../../core/setting-table.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { unusualSettingsOf } from '../contents.ts';
 import type { GroupStatus, Job } from './target.ts';
 
@@ -27,7 +26,7 @@ export function earlySettings(
 
 /** The settings that come after the keys. */
 export async function lateSettings(
-  { target, progress }: Job,
+  { target, account }: Job,
   state: StoreState,
   quota: number,
 ): Promise<SettingValues> {
@@ -36,7 +35,7 @@ export async function lateSettings(
     if (setting.restore !== 'late') continue;
     if (setting.key === 'etcdReserve' && Number(value) >= quota) {
       const text = 'the setting etcd-reserve is left out, because the quota is not above it';
-      accountOf(progress).miss({ part: 'settings', text });
+      account.miss({ part: 'settings', text });
       continue;
     }
     const own = await target.write(0, [wordsToGet(setting)]);

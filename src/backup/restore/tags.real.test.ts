@@ -32,11 +32,19 @@ test("backups find a key by their cluster's tag patterns, and restores by the ta
   expect(await dump(target.client)).toEqual(before);
   await target.run('FLUSHALL');
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-  const job = { plan, progress, target: new Target(target.client), pattern: Buffer.from('*') };
+  const job = {
+    plan,
+    account: progress.account,
+    target: new Target(target.client),
+    pattern: Buffer.from('*'),
+  };
   await restoreMatching({ ...job, ...choices });
   expect(await dump(target.client)).toEqual(before);
 
-  await (await LoneNode.boot({ groupCount: 3 })).restore(plan, { progress, isDryRun: true });
+  await (await LoneNode.boot({ groupCount: 3 })).restore(plan, {
+    account: progress.account,
+    isDryRun: true,
+  });
   expect(progress.lines).toContainEqual(expect.stringContaining('lacks the tag patterns q:*:'));
 });
 
@@ -60,7 +68,7 @@ test('a restore places keys by the spread prefixes of its target, and notes what
   const notes: string[][] = [];
   for (const prefixes of ['cache:1', 'cache: job:', '']) {
     const [target, progress] = [await spreading(prefixes), new Transcript()];
-    await target.restore(plan, { progress });
+    await target.restore(plan, { account: progress.account });
     expect(await dump(target.client)).toEqual(before);
     notes.push(
       progress.lines.flatMap((line) => /the cluster (.*spreads.*?)\./.exec(line)?.[1] ?? []),

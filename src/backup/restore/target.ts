@@ -1,4 +1,5 @@
 /** The cluster that a restore writes to. The client's session applies each request exactly once. */
+
 import { type ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import { isErrorCode } from '../../base/errors.ts';
 import { readRefusal } from '../../client/refusals.ts';
@@ -8,7 +9,7 @@ import type { NamedSettings } from '../../core/named-settings.ts';
 import { RespReader, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import { refusalIn } from '../../transfer/batcher.ts';
 import type { Commands } from '../../transfer/connection.ts';
 import { KeyReader } from '../../transfer/reader.ts';
@@ -24,7 +25,7 @@ export type Words = readonly Word[];
 export interface Job {
   readonly plan: Plan;
   readonly target: Target;
-  readonly progress: Progress;
+  readonly account: Account;
   readonly isDryRun: boolean;
   readonly allowsIncomplete?: boolean;
 }

@@ -41,7 +41,10 @@ test('a restore to an earlier moment brings back no removed user and no old pass
   const restore = async (node: LoneNode, takesOldUsers = false) => {
     const progress = new Transcript();
     await node.run('FLUSHALL');
-    await node.restore(planAt(await archiveIn(place), time, null), { progress, takesOldUsers });
+    await node.restore(planAt(await archiveIn(place), time, null), {
+      account: progress.account,
+      takesOldUsers,
+    });
     expect(await node.run('DBSIZE')).toBe(1);
     const notes = progress.lines.filter((line) => line.includes('after that time'));
     return { users: await node.run('ACL LIST'), notes };

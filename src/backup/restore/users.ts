@@ -11,7 +11,6 @@ import type { Revocation } from '../../core/access/revoked-keys.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { CLOSED, type Exposure, exposureOf } from '../../transfer/safety/exposure.ts';
 import { asRecorded } from '../../transfer/safety/open-copy.ts';
 import { awaitingUsersOf, revocationsOf, usersOf } from '../contents.ts';
@@ -39,7 +38,7 @@ interface UnknownUsers {
  * `passesStops`, an entry that `--before-entry` names is only skipped.
  */
 async function latestUsers(
-  { plan, progress }: Job,
+  { plan, account }: Job,
   passesStops: boolean,
 ): Promise<LatestUsers | UnknownUsers | null> {
   const recovered = plan.groups[0]!.bases[0]!;
@@ -54,7 +53,7 @@ async function latestUsers(
   try {
     const latest = planLatest(archive).groups[0]!;
     if (!isStopped && latest.time <= plan.groups[0]!.time) return null;
-    const { state } = await replicaAt(archive, latest, progress);
+    const { state } = await replicaAt(archive, latest, account.progress);
     if (archive.omissions?.hasSkippedAccess) return { cause: SKIPPED };
     return { lines: restoredUsersOf(state), revocations: revocationsOf(state) };
   } catch (error) {
@@ -72,7 +71,7 @@ export async function accessToRestore(
   state: StoreState,
   takesOld: boolean,
 ): Promise<LatestUsers> {
-  const { plan, progress } = job;
+  const { plan, account } = job;
   const earlier = { lines: restoredUsersOf(state), revocations: revocationsOf(state) };
   const later = await latestUsers(job, !takesOld);
   const latest = later ?? (plan.archive.omissions?.hasSkippedAccess ? { cause: SKIPPED } : null);
@@ -82,10 +81,10 @@ export async function accessToRestore(
     // Damage is a reason to go to an earlier moment, and need not stop a cluster that had no users.
     const mayHaveUsers = earlier.lines.length > 0 || !('isDamage' in latest);
     if (mayHaveUsers && !takesOld) throw new BackupError('RESTORE_OLD_USERS', text);
-    progress.say(`note: ${text}`);
+    account.progress.say(`note: ${text}`);
     return earlier;
   }
-  sayLaterChanges(progress, { earlier: earlier.lines, latest: latest.lines }, takesOld);
+  sayLaterChanges(account.progress, { earlier: earlier.lines, latest: latest.lines }, takesOld);
   return takesOld ? { ...latest, lines: earlier.lines } : latest;
 }
 
@@ -94,20 +93,20 @@ export async function latestExposure(job: Job): Promise<Exposure> {
   const latest = await latestUsers(job, true);
   if (latest !== null && 'lines' in latest) return exposureOf(latest.lines);
   if (latest !== null && !latest.isDamage) return CLOSED;
-  const { state } = await replicaAt(job.plan.archive, job.plan.groups[0]!, job.progress);
+  const { state } = await replicaAt(job.plan.archive, job.plan.groups[0]!, job.account.progress);
   return exposureOf(restoredUsersOf(state));
 }
 
 /** The cluster keeps its own revocations, and refuses one of a certificate that its nodes use. */
 export async function addRevocations(
-  { target, progress }: Pick<Job, 'target' | 'progress'>,
+  { target, account }: Pick<Job, 'target' | 'account'>,
   all: readonly Revocation[],
 ) {
   for (const [at, { digest, label }] of all.entries()) {
-    progress.show('revoking certificates', at, all.length, String);
+    account.progress.show('revoking certificates', at, all.length, String);
     const [reply] = (await target.ask(0, [['CERTIFICATE', 'REVOKE', digest, label]]))!;
     if (reply instanceof ApexError)
-      accountOf(progress).miss({
+      account.miss({
         part: 'users',
         text: `the key ${digest} is not revoked: ${reply.detail}`,
       });
@@ -150,16 +149,20 @@ export function usersToSet(own: readonly string[], lines: readonly string[]): st
 
 /** Of the backup's lines, those to set. It names the users that come or change. */
 export async function chooseUsers(
-  { target, progress }: Job,
+  { target, account }: Job,
   lines: readonly string[],
 ): Promise<string[]> {
   const [listed] = (await target.write(0, [['ACL', 'LIST']])) as Buffer[][];
   const own = listed!.map((line) => asRecorded(line.toString('latin1')));
   if (lines.some((line) => wouldOpen(own, line)))
-    progress.say('note: the user default stays as it is, so a login is still needed');
+    account.progress.say('note: the user default stays as it is, so a login is still needed');
   const chosen = usersToSet(own, lines);
-  sayUsers(progress, 'that the cluster lacks, and gets from the backup', absentFrom(own, chosen));
-  sayUsers(progress, 'of the cluster that the backup changes', changedFrom(own, chosen));
+  sayUsers(
+    account.progress,
+    'that the cluster lacks, and gets from the backup',
+    absentFrom(own, chosen),
+  );
+  sayUsers(account.progress, 'of the cluster that the backup changes', changedFrom(own, chosen));
   return chosen;
 }
 

@@ -7,7 +7,6 @@ import { restoreWarnings } from '../../operator/standby/own-view.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
 import { good, until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { recover } from '../survivors.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { planAt, planLatest } from '../timeline.ts';
@@ -123,12 +122,15 @@ test('a maxmemory above the quota is a gap', async () => {
   const source = await LoneNode.boot({ named: { ...USUAL_NAMED, maxmemory: 9 * MIB } });
   const target = await LoneNode.boot({ groupCount: groupCountFor(2), quotaBytes: 4 * MIB });
   const progress = new Transcript();
-  const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
+  const report = await target.restore(await source.backUp(), {
+    account: progress.account,
+    isDryRun: true,
+  });
   expect(report!.settings).toEqual({});
   expect(progress.lines).toContain(
     'a maxmemory of 9.0 MiB is left out, because the quota is lower',
   );
-  expect(accountOf(progress).verdict()).toContain('settings (1)');
+  expect(progress.account.verdict()).toContain('settings (1)');
 });
 
 test('maxmemory does not limit a restore, but the writes after it', async () => {
@@ -155,7 +157,10 @@ async function quotaAfter(
 ) {
   const target = await LoneNode.boot({ groupCount: groupCountFor(groups), quotaBytes });
   const progress = new Transcript();
-  const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
+  const report = await target.restore(await source.backUp(), {
+    account: progress.account,
+    isDryRun: true,
+  });
   return [report!.settings.quota, ...progress.lines.filter((line) => line.includes('quota'))];
 }
 
@@ -344,7 +349,7 @@ test('recover makes a backup from a snapshot and the log after it', async () => 
   await source.stop();
   const place = new MemoryPlace();
   const destination = async () => ({ place, name: 'recovered.apexkv' });
-  await recover({ paths: [source.path], progress: new Transcript(), destination });
+  await recover({ paths: [source.path], account: new Transcript().account, destination });
   await target.restore(planLatest(await archiveIn(place)));
   expect(await dump(target.client)).toEqual(expected);
 });
@@ -355,7 +360,11 @@ test('recover warns of a directory that a node holds, and leaves a free one free
   await source.stop();
   const warnings = async (): Promise<string[]> => {
     const progress = new Transcript();
-    await recover({ paths: [source.path], progress, destination: async () => null });
+    await recover({
+      paths: [source.path],
+      account: progress.account,
+      destination: async () => null,
+    });
     return progress.lines.filter((line) => line.startsWith('warning'));
   };
   const held = good(openDataDirectory(source.directory, 1));

@@ -27,7 +27,6 @@ import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
 import { evictionOf, memoryWith } from '../../transfer/safety/eviction.ts';
 import { converse, requesting, voiceOf, waitingOn } from '../../transfer/talk.ts';
@@ -91,7 +90,8 @@ export async function restoreWhole(job: WholeJob): Promise<WholeReport | null> {
     if (!isDryRun) await restore.end();
   } catch (error) {
     const isOvertaken = error instanceof BackupError && error.code === 'RESTORING';
-    if (restore.isClosed) job.progress.say('the cluster refuses clients until a restore ends');
+    if (restore.isClosed)
+      job.account.progress.say('the cluster refuses clients until a restore ends');
     throw isOvertaken ? new BackupError('RESTORE_FAILED', 'another restore has taken over') : error;
   }
   return halfEnded === undefined ? restore.report : null;
@@ -183,7 +183,7 @@ class WholeRestore {
     this.#attempt = attempt;
     this.#filler = new Filler(job.target, status, attempt, ({ key, database }) => {
       this.report.incomplete++;
-      accountOf(job.progress).miss({
+      job.account.miss({
         part: 'keys',
         text: largePairText(key, database, 'that element'),
       });
@@ -196,9 +196,9 @@ class WholeRestore {
   }
 
   #forHoldings(): RestoreTarget {
-    const [{ target, progress }, filler] = [this.#job, this.#filler];
+    const [{ target, account }, filler] = [this.#job, this.#filler];
     return {
-      ...voiceOf(progress),
+      ...voiceOf(account),
       ring: filler.ring,
       attempt: this.#attempt,
       choices: this.#job,
@@ -208,7 +208,7 @@ class WholeRestore {
       },
       keysIn: (group) => requesting(async () => (await target.status(group)).keys),
       ask: (...request) => requesting(() => filler.ask(...request)),
-      wait: waitingOn(progress),
+      wait: waitingOn(account.progress),
       write: (...request) => requesting(() => filler.write(...request)),
       offer: (...request) => requesting(() => filler.offer(...request)),
       writeAll: (...request) => requesting(() => filler.writeAll(...request)),
@@ -243,12 +243,12 @@ class WholeRestore {
     const layout = { hasHome: this.#filler.ring.homeGroup !== null, level };
     const memory = memoryWith({ quota, maxmemory, policy }, this.#bytes, layout);
     const eviction = evictionOf('the cluster', memory);
-    if (eviction !== null) this.#job.progress.say(`note: ${eviction}`);
+    if (eviction !== null) this.#job.account.progress.say(`note: ${eviction}`);
   }
 
   async readUsers(): Promise<void> {
-    const { plan, progress } = this.#job;
-    await this.#takeUsers((await replicaAt(plan.archive, plan.groups[0]!, progress)).state);
+    const { plan, account } = this.#job;
+    await this.#takeUsers((await replicaAt(plan.archive, plan.groups[0]!, account.progress)).state);
   }
 
   /** The catalog's group comes last, because its users may lock this command out. */
@@ -262,9 +262,9 @@ class WholeRestore {
   }
 
   async #fillFrom(group: GroupPlan): Promise<void> {
-    const { plan, progress, isDryRun } = this.#job;
-    const replica = await replicaAt(plan.archive, group, progress);
-    nameLost(replica.state, progress);
+    const { plan, account, isDryRun } = this.#job;
+    const replica = await replicaAt(plan.archive, group, account.progress);
+    nameLost(replica.state, account);
     const state = settled(leaveOutLost(replica));
     admitState(state, this.#job);
     const { time: now } = await this.#job.target.status(0);
@@ -288,13 +288,13 @@ class WholeRestore {
 
   /** `first` is the backup's first group, whose settings tell what the others may have. */
   async #checkLaterGroups(first: StoreState): Promise<void> {
-    const { plan, progress } = this.#job;
+    const { plan, account } = this.#job;
     if (first.settings!.featureLevel < SINCE.search) return;
     const ring = ringOf(first.settings!);
     const fits = [...this.#restorers.values()].every((it) => it.alwaysFits?.(ring) ?? true);
     if (fits) return;
     for (const group of plan.groups.slice(1)) {
-      const { state } = await replicaAt(plan.archive, group, progress);
+      const { state } = await replicaAt(plan.archive, group, account.progress);
       this.#demandFit(state);
     }
   }
@@ -307,7 +307,7 @@ class WholeRestore {
     this.report.lateSettings = await lateSettings(this.#job, state, quota);
     for (const { text, flag } of lostRules(state.settings!, this.#filler.ring)) {
       const effect = `Those keys no longer stay together. Form it with the backup's ${flag} to keep them`;
-      this.#job.progress.say(`note: the cluster ${text}. ${effect}`);
+      this.#job.account.progress.say(`note: the cluster ${text}. ${effect}`);
     }
     return null;
   }
@@ -317,7 +317,7 @@ class WholeRestore {
     const { maxmemory = 0, ...rest } = change;
     if (maxmemory <= quota * dataGroupCount(this.#status.groups)) return change;
     const text = `a maxmemory of ${sizeText(maxmemory)} is left out, because the quota is lower`;
-    accountOf(this.#job.progress).miss({ part: 'settings', text });
+    this.#job.account.miss({ part: 'settings', text });
     return rest;
   }
 
@@ -335,7 +335,7 @@ class WholeRestore {
       const [{ key, database, bytes }, fate] = [item, fateOf(item, now)] as const;
       this.report[fate]++;
       if (fate === 'tooLong')
-        accountOf(this.#job.progress).miss({ part: 'keys', text: longKeyText(key, database) });
+        this.#job.account.miss({ part: 'keys', text: longKeyText(key, database) });
       if (fate !== 'keys') continue;
       this.#bytes[this.#filler.ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
@@ -355,7 +355,7 @@ class WholeRestore {
       const sending = add(key);
       if (sending === null) continue;
       await sending;
-      this.#job.progress.show('writing the keys', done, total, sizeText);
+      this.#job.account.progress.show('writing the keys', done, total, sizeText);
     }
     assert(done === total, 'internal', 'a restore has written other keys than it has counted');
   }
@@ -409,15 +409,15 @@ class WholeRestore {
 
   /** The users are written when the last group opens, and the revocations before the keys. */
   async #takeUsers(state: StoreState) {
-    const { keepsUsers, takesOldUsers = false, plan, progress } = this.#job;
+    const { keepsUsers, takesOldUsers = false, plan, account } = this.#job;
     if (keepsUsers) return null;
     if (shortId(this.#status.cluster) === plan.archive.id && !takesOldUsers) {
       if (usersOf(state).length > 0)
-        progress.say('note: the backup is of this cluster, whose users stay as they are');
+        account.progress.say('note: the backup is of this cluster, whose users stay as they are');
       return null;
     }
     if (awaitingUsersOf(state).length > 0) {
-      this.#job.progress.say(
+      this.#job.account.progress.say(
         "note: this is a standby's backup, so its users are those after a promotion",
       );
     }

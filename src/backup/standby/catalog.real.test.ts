@@ -27,7 +27,7 @@ test('a user that the source has removed cannot log in at the other site', async
   await miss(() => source.run('ACL DELUSER missed'));
   await follow();
   await caughtUp();
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
   expect(await target.run('ACL USERS')).toEqual(['default', 'kept', 'own']);
   expect(progress.lines.join().match(/(?<=removed the user )\w+/g)).toEqual([
@@ -128,7 +128,7 @@ test("a standby's backup has the source's users, and a comparison sees indexes a
   expect(Object.fromEntries(held)).toMatchObject({ users: 2, indexes: 2, functions: 1, keys: 0 });
   await restored.restore(plan);
   expect(await restored.run('ACL USERS')).toEqual(['default', 'shop']);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
   await target.run('INDEX REMOVE kept:', library(2));
   expect(await differences()).toEqual([

@@ -10,7 +10,7 @@ import { awaitingIn, followUsers, sendRevocation, usersIn } from './users.ts';
 /** users.ts has the rules. The source's users never let anonymous clients into a closed standby. */
 export function mirroredUsers(
   state: StoreState,
-  { sink, progress, admit }: Mirroring,
+  { sink, account, admit }: Mirroring,
 ): MirroredPart {
   const { fence } = sink;
   let all: readonly string[] = [];
@@ -25,12 +25,12 @@ export function mirroredUsers(
       if (isFirst || usersInForce(state).join() !== all.join()) {
         all = usersInForce(state);
         await admit(state);
-        await followUsers(sink, { before, after: all }, progress);
+        await followUsers(sink, { before, after: all }, account.progress);
         lines = usersToSet(await usersIn(fence), all);
       }
       const revocations = revocationsOf(state);
       for (const it of revocations)
-        if (!revoked.has(it.digest)) await sendRevocation(fence, it, progress);
+        if (!revoked.has(it.digest)) await sendRevocation(fence, it, account.progress);
       revoked = new Set(revocations.map(({ digest }) => digest));
     },
     *writes(step) {

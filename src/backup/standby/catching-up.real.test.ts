@@ -57,7 +57,7 @@ test.each([
   expect(await differences()).toEqual([]);
   expect(sent.split('field599')).toHaveLength(2);
 
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
   expect((await allOfEtcd(target)).kvs).toEqual((await allOfEtcd(source)).kvs);
   expect(await target.run('ACL USERS', 'INDEX REMOVE late:')).toBe(1);
@@ -89,7 +89,7 @@ test('after a death halfway, it goes on from the last whole state, and can be pr
   expect(await differences()).toEqual([]);
 
   await dieHalfway('b');
-  await expect(promote({ ...sides, isForced: false }, progress)).rejects.toThrow(
+  await expect(promote({ ...sides, isForced: false }, progress.account)).rejects.toThrow(
     /not whole.*takes writes all the same/,
   );
   expect(progress.lines.at(-2)).toMatch(
@@ -121,6 +121,6 @@ test("a comparison finds etcd's keys that differ, and a new importer's first rou
   await follow();
   await source.run('SET unrelated 1');
   expect(await differences()).toEqual([]);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
 });

@@ -16,7 +16,7 @@ test('other contents with equal counts stop a switch-over before it seals the so
   await sink.drain();
   await follow();
   await caughtUp();
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow('keys (3)');
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow('keys (3)');
   expect(progress.lines.filter((line) => line.includes('\t')).sort()).toEqual([
     'filter\tanother value',
     'json\tanother value',

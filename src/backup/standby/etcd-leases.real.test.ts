@@ -36,7 +36,7 @@ test.each([SERVED_LEVEL_MIN, FEATURE_LEVEL_MAX])(
     // A standby gets no renewals, so the time of a lease runs out there.
     const { attempt } = await sides.fence.status(0);
     await target.run(`FOLLOW ETCDAPPLY 0 ${attempt} 0 GRANT 2 600 0`);
-    await promote({ ...sides, isForced: false }, progress);
+    await promote({ ...sides, isForced: false }, progress.account);
     await ended();
     expect(await stateOf(target)).toEqual(await stateOf(source));
     expect(Number((await etcd(target, 'lease/timetolive', { ID: 2 })).TTL)).toBeGreaterThan(300);

@@ -1,4 +1,5 @@
 /** The target of a standby, as the holdings of the features see it (core/features/holding.ts). */
+
 import type { ExitStatus } from '../../base/exit.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
 import type { StoreState } from '../../core/engine/state.ts';
@@ -7,7 +8,7 @@ import type { Standby } from '../../core/features/holding.ts';
 import type { Words } from '../../core/features/talk.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import { Batcher, refusalIn } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
@@ -55,11 +56,11 @@ export function standbyOf(
   sink: CommandSink,
   connection: ClusterConnection,
   sources: readonly StoreState[],
-  progress: Progress,
+  account: Account,
 ): Standby {
   const { fence } = sink;
   return {
-    ...voiceOf(progress),
+    ...voiceOf(account),
     ...writerOf(sink),
     name: fence.name,
     ring: fence.ring,
@@ -78,9 +79,9 @@ export function standbyOf(
 }
 
 /** Throws if the target cannot hold the holdings of this group of the source. */
-export function demandHoldingsFit(state: StoreState, { ring }: Fence, progress: Progress): void {
+export function demandHoldingsFit(state: StoreState, { ring }: Fence, account: Account): void {
   for (const { standby } of HOLDINGS)
-    standby.demandFit?.(state, { ...voiceOf(progress), ring, fail });
+    standby.demandFit?.(state, { ...voiceOf(account), ring, fail });
 }
 
 /** Removes the holdings that a reset leaves in the target. Only group 0 has such. */

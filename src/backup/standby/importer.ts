@@ -22,9 +22,9 @@ import {
   type Statuses,
 } from '../../core/switch-over/status.ts';
 import { DATABASES } from '../../core/types.ts';
-import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { countText, sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { MISSING_FLAG } from '../../transfer/account.ts';
+import { type Account, MISSING_FLAG } from '../../transfer/account.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { notesOn, TransferFailure } from '../../transfer/failure.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
@@ -81,7 +81,7 @@ export class ClusterImporter {
   readonly #fence: Fence;
   readonly #connection: ClusterConnection;
   readonly #guard: CopyGuard;
-  readonly #progress: Progress;
+  readonly #account: Account;
   readonly #note: (topic: string, text: string) => void;
   readonly #seenSettings: Mirroring['seenSettings'] = new Map();
   readonly #sparesSuccessor: boolean;
@@ -96,7 +96,7 @@ export class ClusterImporter {
   /** Force is the operator's answer to a mismatch before the start, and not to a later one. */
   #hasFollowed = false;
 
-  constructor(sides: Sides, progress: Progress) {
+  constructor(sides: Sides, account: Account) {
     const { origin, fence, connection, isForced = false, sparesSuccessor = false } = sides;
     this.#sparesSuccessor = sparesSuccessor && !isForced;
     this.#isForced = isForced;
@@ -104,8 +104,8 @@ export class ClusterImporter {
     this.#fence = fence;
     this.#connection = connection;
     this.#guard = sides.guard;
-    this.#progress = progress;
-    this.#note = notesOn(progress);
+    this.#account = account;
+    this.#note = notesOn(account.progress);
     this.#history = new HistoryCheck(origin, fence);
   }
 
@@ -118,14 +118,14 @@ export class ClusterImporter {
       open: (occasion) => this.#open(occasion),
       setbackOf: (error) => this.#setbackOf(error),
     };
-    await follow(feed, this.#fence, this.#progress).catch((error) => {
+    await follow(feed, this.#fence, this.#account.progress).catch((error) => {
       if (error instanceof WrongState) return this.#history.refuse(error.verdicts, this.#name);
       throw error;
     });
     missAll(
       this.#mirrors.flatMap(({ gaps }) => gaps),
       PATHS.switchOver,
-      this.#progress,
+      this.#account,
     );
   }
 
@@ -161,7 +161,12 @@ export class ClusterImporter {
     const tails: Tail[] = [];
     this.#tails = tails;
     const lastEntries = () => tails.map(({ log }) => log.end);
-    const restarts = new RestartCheck({ source, progress: this.#progress, signal, lastEntries });
+    const restarts = new RestartCheck({
+      source,
+      progress: this.#account.progress,
+      signal,
+      lastEntries,
+    });
     while (tails.length < source.groups) {
       const replica = await this.#load(tails.length, mayResume, signal);
       tails.push({ replica, log: new LogQueue(source, replica.lastEntry, restarts, signal) });
@@ -169,7 +174,7 @@ export class ClusterImporter {
     // The source may have gone back between two snapshots.
     if (tails.length > 1) await this.#origin.tips(isFirst ? undefined : 0, lastEntries());
     if (isFirst) {
-      for (const { replica } of tails) demandHoldingsFit(replica.state, fence, this.#progress);
+      for (const { replica } of tails) demandHoldingsFit(replica.state, fence, this.#account);
       // Only the snapshots tell of a seal, and the target may have been promoted while they loaded.
       this.#demandUnused(await fence.statuses());
       const logins = guardedCluster(this.#origin.name, tails[0]!.replica.state);
@@ -180,7 +185,7 @@ export class ClusterImporter {
       this.#explain();
       const own = memoryOfStores(tails.map(({ replica }) => replica.state));
       const smaller = smallerHomeText(fence, await memoryOf(fence), own);
-      if (smaller !== null) this.#progress.say(smaller);
+      if (smaller !== null) this.#account.progress.say(smaller);
     }
     const count = keyCounter(tails.map(({ replica }) => replica.state));
     return (sink: CommandSink): Attempt => ({
@@ -212,7 +217,7 @@ export class ClusterImporter {
       tails: this.#tails,
       notes: this.#keyNotes,
       onGaps: (gaps) => this.#warnOf(gaps),
-      progress: this.#progress,
+      account: this.#account,
       seenSettings: this.#seenSettings,
     };
     const mirrors = this.#tails.map((tail) => new Mirror(shared, tail));
@@ -220,7 +225,7 @@ export class ClusterImporter {
     const hasCopy = mirrors.every(({ mark }) => sink.spanOf(mark.source) !== null);
     if (areDiverged(verdicts)) {
       const cause = `${this.#origin.name} has gone back to an earlier state`;
-      this.#progress.say(`${cause}, so its data replaces that of ${this.#fence.name}`);
+      this.#account.progress.say(`${cause}, so its data replaces that of ${this.#fence.name}`);
     }
     const mayResume = hasCopy && !areDiverged(verdicts);
     await (mayResume ? this.#resume(mirrors, verdicts) : this.#copy(sink, mirrors));
@@ -260,7 +265,7 @@ export class ClusterImporter {
     const from = mayBeOld ? { group, index: 1 } : await source.position(group, signal);
     if (!mayBeOld) demandComplete(source.incomplete[group]!);
     const show = (done = 0, total = 0): void =>
-      this.#progress.show(`loading a snapshot of group ${group}`, done, total, sizeText);
+      this.#account.progress.show(`loading a snapshot of group ${group}`, done, total, sizeText);
     const bytes = await source.snapshot(from, show, signal);
     const replica = await Replica.load(contentOf(bytes, from, show), group, 'the source');
     if (!mayBeOld) demandComplete(incompletenessOf(replica.state));
@@ -284,7 +289,7 @@ export class ClusterImporter {
     for (const { text, part } of gaps.filter((it) => !this.#warned.has(it.text))) {
       this.#warned.add(text);
       const flag = part === undefined ? '' : ` without ${MISSING_FLAG} ${part}`;
-      this.#progress.say(`warning: a switch-over would be refused${flag}: ${text}`);
+      this.#account.progress.say(`warning: a switch-over would be refused${flag}: ${text}`);
     }
   }
 
@@ -315,19 +320,21 @@ export class ClusterImporter {
     const late = mirrors.filter(({ canResume }) => !canResume);
     for (const mirror of mirrors)
       await (late.includes(mirror) ? mirror.overtake() : mirror.resume());
-    if (late.length === 0) return this.#progress.say('going on from the stored position');
+    if (late.length === 0) return this.#account.progress.say('going on from the stored position');
     const states = this.#tails.map(({ replica }) => replica.state);
-    const leftovers = await leftoversOf(this.#connection, states, this.#progress);
+    const leftovers = await leftoversOf(this.#connection, states, this.#account.progress);
     for (const mirror of late) {
       const { source: group } = mirror.mark;
       const isSameHistory = verdicts.get(group) === 'same';
       if (!isSameHistory) {
         const cause = `the source cannot show that its group ${group} still has the history that was copied`;
-        this.#progress.say(`note: ${cause}, so all keys of that group are sent again`);
+        this.#account.progress.say(`note: ${cause}, so all keys of that group are sent again`);
       }
       await mirror.catchUp(leftovers[mirrors.indexOf(mirror)]!, isSameHistory);
     }
-    this.#progress.say('going on with the keys that have changed since the stored position');
+    this.#account.progress.say(
+      'going on with the keys that have changed since the stored position',
+    );
   }
 
   async #copy(sink: CommandSink, mirrors: readonly Mirror[]): Promise<void> {
@@ -347,14 +354,16 @@ export class ClusterImporter {
     await followUsers(
       sink,
       { before: earlier, after: usersInForce(this.#tails[0]!.replica.state) },
-      this.#progress,
+      this.#account.progress,
     );
     for (const [group, mirror] of mirrors.entries()) {
       const label = `copying group ${group} of ${mirrors.length}`;
-      await mirror.copy((sent) => this.#progress.show(`${label}: ${sent} commands`, 0, 0));
+      await mirror.copy((sent) => this.#account.progress.show(`${label}: ${sent} commands`, 0, 0));
     }
     for (const mirror of mirrors) await mirror.endCopy();
     await sink.drain();
-    this.#progress.say(`copied ${countText(keys + etcdKeys, 'key')}; following the changes`);
+    this.#account.progress.say(
+      `copied ${countText(keys + etcdKeys, 'key')}; following the changes`,
+    );
   }
 }

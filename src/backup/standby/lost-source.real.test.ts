@@ -33,9 +33,9 @@ test("a standby keeps etcd's keys that its source has lost, however many Redis k
 
 test("a forced copy removes etcd's keys, also if its source has never had any", async () => {
   const { target, sides, progress, copied } = await interrupted();
-  const running = new ClusterImporter({ ...sides, isForced: true }, progress).run();
+  const running = new ClusterImporter({ ...sides, isForced: true }, progress.account).run();
   await copied();
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await running;
   expect((await allOfEtcd(target)).kvs).toBeUndefined();
 });
@@ -47,7 +47,7 @@ test('an importer keeps the keys that an etcd has lost, and its advice opens the
   onTestFinished(() => client.close());
   const feed = new EtcdFeed(client, sides.fence, false, progress);
   await expect(follow(feed, sides.fence, progress)).rejects.toThrow(/may have lost data/);
-  await cutOverFromEtcd(client, sides.fence, true, progress);
+  await cutOverFromEtcd(client, sides.fence, true, progress.account);
   await putEtcd(target, 'new');
   expect((await allOfEtcd(target)).kvs).toHaveLength(6);
 });

@@ -32,7 +32,7 @@ import type {
   StoredSettings,
 } from '../../core/switch-over/marks.ts';
 import { CATALOG, CATALOG_GROUP, DATABASES } from '../../core/types.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import { argumentsOf, BATCH_WORK_MAX } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
@@ -70,7 +70,7 @@ export interface Mirroring {
   readonly admit: (state: StoreState) => Promise<void>;
   readonly cluster: string;
   readonly tails: readonly Tail[];
-  readonly progress: Progress;
+  readonly account: Account;
   /** The source's settings as this importer last saw them, also in earlier attempts. */
   readonly seenSettings: Map<Setting, SettingValue>;
   readonly notes: KeyNotes;
@@ -123,7 +123,7 @@ export class Mirror {
     this.#state = tail.replica.state;
     this.#keys = Array.from({ length: DATABASES }, (_, database) => this.#newKeys(database));
     const sources = tails.map(({ replica }) => replica.state);
-    const standby = standbyOf(sink, connection, sources, shared.progress);
+    const standby = standbyOf(sink, connection, sources, shared.account);
     for (const holding of HOLDINGS) {
       const mirrored = holding.standby.mirror(this.#state, standby);
       if (mirrored !== null) this.#holdings.set(holding, mirrored);
@@ -156,7 +156,7 @@ export class Mirror {
   /** What the standby lacks of this group after the last step. */
   get gaps(): Obstacle[] {
     const ofHoldings = [...this.#holdings.values()].flatMap((it) => it.gaps?.() ?? []);
-    return obstaclesOf([...gapsOf(this.#keys), ...ofHoldings], this.#shared.progress);
+    return obstaclesOf([...gapsOf(this.#keys), ...ofHoldings], this.#shared.account);
   }
 
   /** Stores these obstacles with the position, even if the source is idle. */

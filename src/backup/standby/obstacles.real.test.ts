@@ -8,7 +8,6 @@ import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { standbyOf } from '../../operator/standby/own-view.ts';
 import { standbyTroubleOf } from '../../operator/standby/view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { beforeChange, numbers, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
 import { cutOverFrom, promote } from './switch-over.ts';
@@ -35,19 +34,19 @@ test('an index that loses keys is named at once, and only its flag allows the sw
   await until(() => viewOf(target).reportAgeMs !== null);
   expect(textsAt(target)).toMatch(/каталог.* has no prefix/);
   expect(standbyTroubleOf(viewOf(target))?.code).toBe('STANDBY_UNFIT');
-  await expect(cutOverFrom(sides, new Transcript(), TIMEOUT_MS)).rejects.toThrow(
+  await expect(cutOverFrom(sides, new Transcript().account, TIMEOUT_MS)).rejects.toThrow(
     /search indexes \(1\)/,
   );
   expect(await source.run('SET still open')).toBe('OK');
   const accepting = new Transcript();
-  accountOf(accepting).allow([SEARCH_DECLARATIONS]);
-  await cutOverFrom(sides, accepting, TIMEOUT_MS);
+  accepting.account.allow([SEARCH_DECLARATIONS]);
+  await cutOverFrom(sides, accepting.account, TIMEOUT_MS);
   await ended();
 });
 
 test('a promotion opens a standby with a gap, and fails afterwards', async () => {
   const { target, sides, ended } = await withShrunkIndex();
-  await expect(promote({ ...sides, isForced: false }, new Transcript())).rejects.toThrow(
+  await expect(promote({ ...sides, isForced: false }, new Transcript().account)).rejects.toThrow(
     /search indexes \(1\).* takes writes all the same/,
   );
   await ended();
@@ -59,7 +58,7 @@ test('an importer that looks during a promotion ends without an error', async ()
   await follow();
   // The importer looks at its standby twice a second, and again a second after it was locked out.
   beforeChange(sides.fence, 'PROMOTE', () => sleep(2500));
-  await promote({ ...sides, isForced: true }, new Transcript());
+  await promote({ ...sides, isForced: true }, new Transcript().account);
   await expect(ended()).resolves.toBeUndefined();
 });
 
@@ -91,7 +90,7 @@ test('an idle standby tells of weaker settings, and of an index without room', a
   await source.client.callAll(numbers(150).map((n) => ['HSET', `k${n}`, 't', text(n)]));
   await follow();
   await until(() => /kv config set quota.*durability/.test(textsAt(target)));
-  await expect(cutOverFrom(sides, new Transcript(), TIMEOUT_MS)).rejects.toThrow(
+  await expect(cutOverFrom(sides, new Transcript().account, TIMEOUT_MS)).rejects.toThrow(
     /search indexes \(1\)/,
   );
 });

@@ -6,32 +6,31 @@ import type { Gap } from '../../core/features/gap.ts';
 import type { Obstacle } from '../../core/switch-over/marks.ts';
 import { obstaclesIn } from '../../core/switch-over/marks.ts';
 import { marksOf, type Statuses } from '../../core/switch-over/status.ts';
-import type { Progress } from '../../terminal/progress.ts';
-import { accountOf, PARTS, wordOfPart } from '../../transfer/account.ts';
+import { type Account, PARTS, wordOfPart } from '../../transfer/account.ts';
 import { carriageOf, type Path } from '../../transfer/paths.ts';
 
 /** A position has the marks of up to 32 groups in 64 KiB. */
 const TEXT_LENGTH_MAX = 250;
 
 /** Returns one obstacle for each part, with the text of its first gap. */
-export const obstaclesOf = (gaps: readonly Gap[], progress: Progress): Obstacle[] =>
+export const obstaclesOf = (gaps: readonly Gap[], account: Account): Obstacle[] =>
   Array.from(
     Map.groupBy(gaps, ({ part }) => part),
     ([part, all]) => ({
       text: all[0]!.text!.slice(0, TEXT_LENGTH_MAX),
       part: wordOfPart(part),
       count: all.reduce((sum, { count }) => sum + (count ?? 1), 0),
-      isTolerated: accountOf(progress).allows(part),
+      isTolerated: account.allows(part),
     }),
   );
 
 /** Enters the gaps among the obstacles into the account, if `path` promises to carry their parts. */
-export function missAll(obstacles: readonly Obstacle[], path: Path, progress: Progress): void {
+export function missAll(obstacles: readonly Obstacle[], path: Path, account: Account): void {
   for (const { part: word, text, count = 1 } of obstacles) {
     // The importer may be of a later version, which knows more parts.
     const part = PARTS.find((it) => wordOfPart(it) === word) ?? 'keys';
     if (word !== undefined && carriageOf(path, part) === 'carried')
-      accountOf(progress).miss({ part, text, count });
+      account.miss({ part, text, count });
   }
 }
 

@@ -53,7 +53,7 @@ test("one of etcd's leases that ends during the pause does not outlive its keys"
     return await call(bytes);
   };
   beforeChange(fence, 'END', caughtUp);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   const hasKey = (await allOfEtcd(target)).kvs !== undefined;
   const hasLease = (await etcd(target, 'lease/timetolive', { ID: 8 })).TTL !== '-1';
   expect({ hasLease, hasKey }).not.toEqual({ hasLease: true, hasKey: false });
@@ -71,12 +71,14 @@ test('after an interrupted promotion, only a promotion opens the standby', async
   await caughtUp();
   expect(await target.run('EXISTS lock held')).toBe(2);
   beforeChange(sides.fence, 'PROMOTE', () => Promise.reject(new Error('dead')));
-  await expect(promote({ ...sides, isForced: false }, progress)).rejects.toThrow('dead');
+  await expect(promote({ ...sides, isForced: false }, progress.account)).rejects.toThrow('dead');
   // The running importer waits a while for the promotion to end.
   const importer = ended().catch(({ message }) => expect(message).toMatch(/a promotion has begun/));
   await expect(follow()).rejects.toThrow(/a promotion has begun/);
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/a promotion has begun/);
-  await promote({ ...sides, isForced: false }, progress);
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
+    /a promotion has begun/,
+  );
+  await promote({ ...sides, isForced: false }, progress.account);
   expect(await target.run('SET kept 1', 'DBSIZE')).toBe(1);
   await importer;
 });
@@ -88,11 +90,11 @@ test('a cut-over that gives up leaves its seal, if another one has gone on', asy
   beforeChange(sides.old, 'SEAL', async () => {
     sides.origin.tips = async () => {
       sides.origin.tips = ClusterOrigin.prototype.tips;
-      await cutOverFrom(sides, progress, TIMEOUT_MS);
+      await cutOverFrom(sides, progress.account, TIMEOUT_MS);
       throw new Error('too slow');
     };
   });
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow('too slow');
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow('too slow');
   await target.run('SET kept 2');
   await expect(source.run('SET kept 3')).rejects.toThrow(/READ_ONLY/);
   await ended();
@@ -103,7 +105,7 @@ test('a reopening fails if a whole cut-over has run since it looked', async () =
   await source.run('SET kept 1');
   await follow();
   await source.run('FOLLOW SEAL 0 interrupted');
-  beforeChange(sides.old, 'UNSEAL', () => cutOverFrom(sides, progress, TIMEOUT_MS));
+  beforeChange(sides.old, 'UNSEAL', () => cutOverFrom(sides, progress.account, TIMEOUT_MS));
   await expect(reopen(sides, progress)).rejects.toThrow(/a cut-over is running/);
   await target.run('SET kept 2');
   await expect(source.run('SET kept 3')).rejects.toThrow(/READ_ONLY/);
@@ -117,9 +119,9 @@ test('a cut-over fails if the source has taken writes during its wait', async ()
     await reopenForced(sides.old, sides.fence, progress);
     await source.run('SET late 1', 'FOLLOW SEAL 0 later');
   });
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/was reopened/);
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(/was reopened/);
   await expect(target.run('SET late 2')).rejects.toThrow(/READ_ONLY/);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   expect(`${await target.run('GET late')}`).toBe('1');
   await ended();
 });

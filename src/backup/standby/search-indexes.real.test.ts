@@ -34,7 +34,7 @@ test.each([
     await source.client.callAll(['FLUSHALL', create('d'), ...again].map((it) => it.split(' ')));
   else await source.run('FLUSHALL', create('d'), ...again);
   await expectSame('{a}i', '{a}y', '{d}i');
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
   const search = 'FT.SEARCH {a}y @t:{blue} NOCONTENT';
   expect(await target.run(search)).toEqual(await source.run(search));
@@ -69,7 +69,7 @@ test('a standby takes a document that its source holds in part, and refuses one 
   await follow();
   await source.run('HSET {a}:1 t blue');
   expect(await differences()).toEqual([]);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
   expect(await target.run('FT.TAGVALS {a}i t')).toEqual(await source.run('FT.TAGVALS {a}i t'));
   await expect(target.run('COPY {a}:1 {a}:2')).rejects.toThrow('DOCUMENT_TOO_LARGE');

@@ -48,13 +48,13 @@ test('a running importer stops, the mismatch stays on record, and force replaces
   expect(troubleAt(target)).toBe('SOURCE_DIVERGED');
   await source.compact();
   await expect(follow()).rejects.toThrow(DIVERGED);
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(DIVERGED);
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(DIVERGED);
   expect(await keysAt(target)).toEqual(['lost0', 'lost1', 'lost2', 'shared0']);
 
-  const running = new ClusterImporter({ ...sides, isForced: true }, progress).run();
+  const running = new ClusterImporter({ ...sides, isForced: true }, progress.account).run();
   await progress.untilSaid(/^copied/, 2);
   expect(troubleAt(target)).not.toBe('SOURCE_DIVERGED');
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await running;
   expect(await keysAt(target)).toEqual(await keysAt(source));
 });
@@ -67,7 +67,7 @@ test('a compacted log tells too, also for the marks of an earlier version', asyn
     const { revision, etcdRevision, time } = facts!;
     return { ...mark, facts: { revision, etcdRevision, time } };
   });
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(DIVERGED);
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(DIVERGED);
   await source.run('SET open 1');
   await expect(follow()).rejects.toThrow(DIVERGED);
   expect(troubleAt(target)).toBe('SOURCE_DIVERGED');

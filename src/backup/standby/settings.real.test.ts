@@ -14,7 +14,7 @@ test('the scope of eviction comes along, also if it has changed while no importe
   await miss(() => source.run(['SETTINGS', 'SET', 'maxmemory-databases', '']));
   await follow();
   await source.run(['SETTINGS', 'SET', 'maxmemory-prefixes', Buffer.from('caché:')]);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   for (const name of ['policy', 'prefixes', 'databases']) {
     const get = `SETTINGS GET maxmemory-${name}`;
     expect(await target.run(get)).toEqual(await source.run(get));
@@ -26,12 +26,12 @@ test('a switch-over stops for a standby that protects less, until the operator a
   const { source, target, sides, progress, follow } = await start(1, 1);
   await target.run(`${LRU} durability unsafe timeout 900`);
   await follow();
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
     /set durability durable --\S+ \S+` and `kv config set maxmemory-policy noeviction --\S+ \S+` there.*--accept-settings/,
   );
   await source.run('SET still open');
   progress.lines.length = 0;
-  await cutOverFrom({ ...sides, acceptsSettings: true }, progress, TIMEOUT_MS);
+  await cutOverFrom({ ...sides, acceptsSettings: true }, progress.account, TIMEOUT_MS);
   expect(progress.lines.join('\n')).toMatch(/differ: timeout \(.*\nwarning: .* durability \(/);
 });
 
@@ -40,11 +40,11 @@ test('a switch-over stops for the prefix *, which evicts the queues that no scop
   await source.run(LRU);
   await target.run(`${LRU} maxmemory-prefixes *`);
   await follow();
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
     /maxmemory-prefixes.*--accept-settings/,
   );
   await source.run('SETTINGS SET maxmemory-prefixes *');
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
 });
 
 test("a promotion names the differences from the source's last settings", async () => {
@@ -55,7 +55,7 @@ test("a promotion names the differences from the source's last settings", async 
   await target.run('SETTINGS SET maxmemory-prefixes c');
   progress.lines.length = 0;
   const importer = ended();
-  await promote({ ...sides, isForced: true }, progress);
+  await promote({ ...sides, isForced: true }, progress.account);
   await importer;
   expect(progress.lines.filter((line) => line.includes('in the source'))).toEqual([
     expect.stringMatching(
@@ -85,7 +85,7 @@ test("a standby with its source's quota holds a full source, also when that uses
     for (const n of numbers(40)) await putEtcd(source, `key${n}`, 'b'.repeat(2000));
   });
   await follow();
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   expect(await stage.target.run('DBSIZE')).toBe(await source.run('DBSIZE'));
   expect((await allOfEtcd(stage.target)).kvs).toEqual((await allOfEtcd(source)).kvs);
 });
@@ -97,11 +97,11 @@ test('a standby above its lower quota stops a switch-over, and a promotion says 
   await expect
     .poll(() => progress.lines.join('\n'), { timeout: TIMEOUT_MS })
     .toMatch(/^warning: a cut-over would be refused\. \S+ refuses new data/m);
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
     /no cut-over: \S+ refuses new data .*`kv config set quota 1MiB /,
   );
   const importer = ended();
-  await promote({ ...sides, isForced: true }, progress);
+  await promote({ ...sides, isForced: true }, progress.account);
   await importer;
   expect(progress.lines.join('\n')).toMatch(/^note: \S+ refuses new data/m);
 });
@@ -112,7 +112,7 @@ test('a cache at its limit switches over to a standby with the same limit', asyn
   for (const node of [source, target])
     await node.run(`${LRU} maxmemory-prefixes cache: maxmemory 100000`);
   await follow();
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   expect(await target.run('DBSIZE')).toBe(1);
 });
 
@@ -120,10 +120,12 @@ test('a first copy leaves no flush in the audit trail, and an emptied copy is no
   const { source, target, sides, progress, follow } = await start(1, 1);
   await source.run('SET a 1');
   await follow();
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   for (const kind of ['flush', 'functions'])
     expect(await target.run(`AUDIT READ 0 9 ${kind}`)).toHaveLength(1);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await target.run('FLUSHALL');
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/has none of the 1 key/);
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
+    /has none of the 1 key/,
+  );
 });

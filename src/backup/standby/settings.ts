@@ -75,7 +75,7 @@ function sourceSettingsIn(marks: Marks): SettingValues | null {
 
 /** Copies the settings (rule 1), and names those that differ afterwards. */
 export function mirroredSettings(state: StoreState, shared: Mirroring): MirroredPart {
-  const { sink, progress, seenSettings: seen } = shared;
+  const { sink, account, seenSettings: seen } = shared;
   const earlier = sourceSettingsIn(sink.stored[CATALOG_GROUP]!.marks) ?? {};
   // Where the source has always had the default, a value at the standby is its operator's choice.
   const isDue = ([setting, value]: Assignment): boolean =>
@@ -95,7 +95,7 @@ export function mirroredSettings(state: StoreState, shared: Mirroring): Mirrored
       const named = differencesOf(valuesFrom(all), held).filter(
         (it) => it.protectsLess || changed.some(([setting]) => setting === it.setting),
       );
-      for (const note of settingsNotes(named, sink.fence)) progress.say(note);
+      for (const note of settingsNotes(named, sink.fence)) account.progress.say(note);
       for (const assignment of changed) seen.set(...assignment);
     },
   };

@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
 import { CLOCK_ERROR_MS, etcdRevisionAt } from '../../core/revisions.ts';
-import { accountOf } from '../../transfer/account.ts';
 import {
   allOfEtcd,
   beforeChange,
@@ -89,8 +88,8 @@ test('large collections follow by their changes, also after another importer has
   await source.lease('{a}', ...numbers(10).map((n) => `held${n}`));
   await caughtUp();
   expect(progress.lines.join('\n')).toMatch(/held\d lies in another group than its lease/);
-  accountOf(progress).allow(['leased keys']);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  progress.account.allow(['leased keys']);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
 });
 
@@ -117,7 +116,7 @@ test('a large Bloom filter follows by its blocks, and whole once another has rep
   expect([await differences(), largest < 2048]).toEqual([[], true]);
   await source.run('RENAME fewer filter');
   expect(await differences()).toEqual([]);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
 });
 
@@ -129,7 +128,7 @@ test("the count of copied keys includes etcd's, also those with a lease", async 
   await follow();
   expect((await allOfEtcd(target)).kvs).toHaveLength(3);
   expect(progress.lines).toContain('copied 4 keys; following the changes');
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
 });
 
@@ -151,7 +150,7 @@ test("a cut-over brings users, scripts, functions, indexes, leases and etcd's ke
   expect(await differences()).toEqual([]);
   expect(`${await target.run('ACL USERS')}`).toBe('default');
 
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
   await expect(source.run('SET kept 2')).rejects.toThrow(/READ_ONLY/);
   expect(`${await source.run('GET kept')}`).toBe('1');
@@ -180,7 +179,7 @@ test('a source opens again if the cut-over fails, and a promotion ends our own l
   await Promise.all([putEtcd(source, 'kept'), putEtcd(source, 'held', '', 7)]);
   await follow();
   beforeChange(sides.fence, 'END', () => Promise.reject(new Error('dead')));
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow('dead');
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow('dead');
   await expect(source.run('SET kept 2')).rejects.toThrow(/READ_ONLY/);
   const seen = await sides.fence.statuses();
   await reopen(sides, progress);
@@ -189,7 +188,7 @@ test('a source opens again if the cut-over fails, and a promotion ends our own l
   await putEtcd(source, 'kept', 'new');
   await caughtUp();
 
-  await promote({ ...sides, isForced: false }, progress);
+  await promote({ ...sides, isForced: false }, progress.account);
   await ended().catch((error) => expect(error.message).toMatch(/taken over/));
   expect(progress.lines.join('\n')).toMatch(
     /group 0: the standby has the entries up to \d+; writes after/,
@@ -225,6 +224,6 @@ test('a standby follows the settings that it carries, and names the others', asy
     'sentinel-names (none in the source, own in the target)',
     'maxclients (900 in the source, 10000 in the target)',
   ]);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   await ended();
 });

@@ -21,7 +21,7 @@ import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
-import { accountOf } from '../../transfer/account.ts';
+import type { Account } from '../../transfer/account.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { demandWhole } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
@@ -55,34 +55,34 @@ export interface Pair {
 
 export async function cutOverFrom(
   pair: Pair & { readonly acceptsSettings?: boolean },
-  progress: Progress,
+  account: Account,
   timeoutMs: number,
 ): Promise<void> {
   const { origin, old, fence } = pair;
   const connection = fence.connect();
-  const comparison = new Comparison({ origin, fence, connection }, progress, timeoutMs);
+  const comparison = new Comparison({ origin, fence, connection }, account, timeoutMs);
   const compare = (writersRun: boolean) =>
-    demandEqual(comparison, progress, { writersRun }).finally(() => connection.close());
+    demandEqual(comparison, account, { writersRun }).finally(() => connection.close());
   let stalled: readonly string[] = [];
   const told = new Set<string>();
   const demandNoGaps = async (): Promise<void> => {
     const obstacles = storedObstacles(await fence.statuses()).filter((it) => !told.has(it.text));
     for (const { text } of obstacles) told.add(text);
-    missAll(obstacles, PATHS.switchOver, progress);
-    demandWhole(progress, 'There was no switch-over.');
+    missAll(obstacles, PATHS.switchOver, account);
+    demandWhole(account, 'There was no switch-over.');
   };
   const check = async (): Promise<void> => {
-    await accountForIndexes(pair, stalled, progress);
+    await accountForIndexes(pair, stalled, account);
     await demandNoGaps();
-    if (!accountOf(progress).allows('keys'))
+    if (!account.allows('keys'))
       await demandFitToOpen(
         { ...pair, catchUp: () => catchUp(pair, timeoutMs, 'no cut-over') },
         old,
       );
-    await demandRoom(fence, old, progress);
-    await demandSafeSettings(pair, progress);
+    await demandRoom(fence, old, account.progress);
+    await demandSafeSettings(pair, account.progress);
     if (comparison.undecided > 0) await compare(false);
-    await announceUsers(fence, 'cut-over', progress);
+    await announceUsers(fence, 'cut-over', account.progress);
   };
   // An importer waits for such a source, so the target would only seem to lag.
   const tips = async (): Promise<Tip[]> => {
@@ -95,7 +95,7 @@ export async function cutOverFrom(
     target: fence,
     tips,
     historyAt: origin.historyAt,
-    progress,
+    progress: account.progress,
     timeoutMs,
   };
   const wording = { source: origin, target: fence };
@@ -106,7 +106,7 @@ export async function cutOverFrom(
     await drive({ kind: 'catch-up' }, means, wording);
     await demandNoGaps();
     // A build may take long, so the source still takes writes meanwhile.
-    stalled = await fence.awaitIndexes(progress);
+    stalled = await fence.awaitIndexes(account.progress);
     // This comes before the seal, so the pause covers only the keys that have changed too fast for it.
     await compare(true);
   }
@@ -123,9 +123,9 @@ export async function cutOverFrom(
 async function accountForIndexes(
   { old, fence }: Pair,
   stalled: readonly string[],
-  progress: Progress,
+  account: Account,
 ) {
-  const [account, part] = [accountOf(progress), SEARCH_DECLARATIONS];
+  const part = SEARCH_DECLARATIONS;
   for (const it of await old.searchIndexes()) account.expect(part, declarationText(it, printable));
   for (const it of await fence.searchIndexes()) account.bring(part, declarationText(it, printable));
   const inSource = await converse(awaitBuilds(stalled, old.ask, null));
@@ -171,17 +171,18 @@ export interface Promotion {
   readonly isForced: boolean;
 }
 
-export async function promote(promotion: Promotion, progress: Progress): Promise<void> {
+export async function promote(promotion: Promotion, account: Account): Promise<void> {
   const { lookout, fence, connection, isForced } = promotion;
   const check = async (): Promise<void> => {
-    await noteLimits(fence, progress);
-    await noteSettings(fence, progress);
-    await announceUsers(fence, 'promotion', progress);
+    await noteLimits(fence, account.progress);
+    await noteSettings(fence, account.progress);
+    await announceUsers(fence, 'promotion', account.progress);
   };
   const endLeases = async (statuses: Statuses, floor: number): Promise<void> => {
     const sink = new CommandSink(fence, statuses);
     const leases = await removeLeases(sink, connection);
-    if (leases > 0) progress.say(`ended ${countText(leases, 'lease')}, and removed their keys`);
+    if (leases > 0)
+      account.progress.say(`ended ${countText(leases, 'lease')}, and removed their keys`);
     // etcd's first keys arrive before the position that tells of them.
     const hasEtcd =
       marksOf(statuses).some(({ facts }) => (facts?.etcdRevision ?? 0) > 0) ||
@@ -189,19 +190,25 @@ export async function promote(promotion: Promotion, progress: Progress): Promise
     if (hasEtcd)
       await converse(restartLeases({ ...writerOf(sink), reader: serverOf(connection) }, floor));
   };
-  const means = { target: fence, look: () => lookout.look(), check, endLeases, progress };
+  const means = {
+    target: fence,
+    look: () => lookout.look(),
+    check,
+    endLeases,
+    progress: account.progress,
+  };
   const wording = { source: lookout, target: fence };
   const statuses = await drive({ kind: 'promote', isForced }, means, wording);
   // A cut-over had opened the cluster.
   if (!statuses.some((status) => isFollowing(status) || isOfPromotion(status))) return;
-  for (const line of lossesOf(statuses)) progress.say(line);
+  for (const line of lossesOf(statuses)) account.progress.say(line);
   const advice = `If ${lookout.name} returns, keep clients away from it and run ${goBackText(wording)}`;
-  progress.say(`promoted: ${fence.name} takes writes. ${advice}`);
+  account.progress.say(`promoted: ${fence.name} takes writes. ${advice}`);
   // A promotion happens in an emergency, so its gaps change only its exit status.
-  missAll(storedObstacles(statuses), PATHS.promotion, progress);
+  missAll(storedObstacles(statuses), PATHS.promotion, account);
   if (!hasWholeCopy(statuses) || marksOf(statuses).some(isPartial))
-    accountOf(progress).miss({ part: 'keys', text: null, count: null, isAccepted: isForced });
-  demandWhole(progress, `${fence.name} takes writes all the same.`);
+    account.miss({ part: 'keys', text: null, count: null, isAccepted: isForced });
+  demandWhole(account, `${fence.name} takes writes all the same.`);
 }
 
 /**

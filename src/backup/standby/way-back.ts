@@ -24,6 +24,7 @@ import {
 } from '../../core/switch-over/status.ts';
 import { listText } from '../../operator/groups/texts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { type Write, withOutput } from '../../transfer/files/output-file.ts';
@@ -62,27 +63,29 @@ export interface WayBack {
 
 const failure = (message: string): TransferFailure => new TransferFailure(EXIT.ERROR, message);
 
-export async function makeStandby(job: WayBack, progress: Progress): Promise<void> {
+export async function makeStandby(job: WayBack, account: Account): Promise<void> {
   const [active, old] = [job.active.fence, job.old.fence];
   const [ofActive, statuses] = [await statusesOf(job.active), await statusesOf(job.old)];
   if (statuses.every(isFollowing) && !statuses.some(isRejoining)) {
     job.active.origin.demandFollowedBy(old, statuses);
-    return progress.say(`${old.name} is a standby already, so nothing was saved or removed`);
+    return account.progress.say(
+      `${old.name} is a standby already, so nothing was saved or removed`,
+    );
   }
   const isSuccessor = demandSuccessor(job, ofActive, statuses);
-  const findFork = () => forkOf(job, isSuccessor ? ofActive : null, progress);
+  const findFork = () => forkOf(job, isSuccessor ? ofActive : null, account.progress);
   if (job.path === '-' || (!statuses.some(isFollowing) && existsSync(job.path))) {
     throw usage(`--save needs the name of a new file, which ${job.path} is not.`);
   }
   if (statuses.some(isOpen) && ofActive.every(isOpen)) await job.confirm();
   let lost = null as LostWrites | null;
   const saveAll = async (): Promise<void> => {
-    lost = await lostAt(job.old, await findFork(), progress);
-    await save(job, lost, statesOf(job.active, progress), progress);
+    lost = await lostAt(job.old, await findFork(), account.progress);
+    await save(job, lost, statesOf(job.active, account.progress), account);
   };
-  await goBack({ active, old }, saveAll, progress);
-  await empty(job, lost ?? (await resume(job, await findFork(), progress)), progress);
-  progress.say(`${old.name} is empty, and waits to follow ${active.name}`);
+  await goBack({ active, old }, saveAll, account.progress);
+  await empty(job, lost ?? (await resume(job, await findFork(), account)), account.progress);
+  account.progress.say(`${old.name} is empty, and waits to follow ${active.name}`);
 }
 
 /** The keys are saved through the HTTP ports, and removed through the client ports. */
@@ -163,12 +166,12 @@ async function lostAt(old: Site, fork: Fork, progress: Progress): Promise<LostWr
 }
 
 /** An earlier run has saved, and may have emptied some groups. So a missing key proves no removal now. */
-async function resume(job: WayBack, fork: Fork, progress: Progress): Promise<LostWrites> {
-  progress.say(
+async function resume(job: WayBack, fork: Fork, account: Account): Promise<LostWrites> {
+  account.progress.say(
     `an earlier run has saved the writes of ${job.old.fence.name}. Keep its file, because a new one has only what is left`,
   );
-  const lost = await lostAt(job.old, fork, progress);
-  if (!existsSync(job.path)) await save(job, lost, [], progress);
+  const lost = await lostAt(job.old, fork, account.progress);
+  if (!existsSync(job.path)) await save(job, lost, [], account);
   return lost;
 }
 
@@ -176,11 +179,11 @@ async function save(
   { active, old, path }: WayBack,
   lost: LostWrites,
   ofActive: AsyncIterable<StoreState> | [],
-  progress: Progress,
+  account: Account,
 ): Promise<void> {
   const fill = async (write: Write): Promise<void> => {
     const saving: Write = (text) => {
-      progress.show(`saving: ${countText(lost.keys, 'key')}`, 0, 0);
+      account.progress.show(`saving: ${countText(lost.keys, 'key')}`, 0, 0);
       return write(text);
     };
     await writeLines(lost.written(), saving);
@@ -188,15 +191,15 @@ async function save(
     if (lost.keys > 0) await write(`${SAVED_WRITES_MARK}\n`);
   };
   await withOutput(path, fill, (file) =>
-    demandKeysInFile(file, { format: 'jsonl', keys: lost.keys }, progress),
+    demandKeysInFile(file, { format: 'jsonl', keys: lost.keys }, account),
   );
   // The file will be the only copy, so its name must outlast a power loss too.
   await syncFolder(dirname(path));
   const counts = `${countText(lost.keys, 'key')} and ${countText(lost.others, 'other change')}`;
-  progress.say(
+  account.progress.say(
     `saved ${counts} to ${path}: the writes at ${old.fence.name} that ${active.fence.name} never got`,
   );
-  progress.say(LEFT_OUT);
+  account.progress.say(LEFT_OUT);
 }
 
 /** Yields the state of each group, with every write that the group has acknowledged by now. */

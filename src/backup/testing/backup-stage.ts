@@ -1,4 +1,5 @@
 /** What the tests of backups share: a place in memory, and lone nodes with a client. */
+
 import { cpSync, lstatSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -11,6 +12,7 @@ import { type BootOptions, until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { Stage } from '../../runtime/testing/stage.ts';
 import { Progress } from '../../terminal/progress.ts';
+import { Account } from '../../transfer/account.ts';
 import type { Archive } from '../archive.ts';
 import { Archiver, type FollowOptions } from '../archiving/archiver.ts';
 import { BackupError } from '../failure.ts';
@@ -59,6 +61,7 @@ export const archiveIn = async (place: Place): Promise<Archive> =>
 
 export class Transcript extends Progress {
   readonly lines: string[];
+  readonly account = new Account(this) as Account & { readonly progress: Transcript };
 
   constructor(lines: string[] = []) {
     const output = { write: (text: string) => lines.push(text.trimEnd()) };
@@ -182,7 +185,11 @@ export class LoneNode extends Stage {
   }
 
   async backUp(place: Place = new MemoryPlace(), name = 'full.apexkv'): Promise<Plan> {
-    const taking = { source: await this.source(), progress: new Transcript(), patienceMs: 60_000 };
+    const taking = {
+      source: await this.source(),
+      account: new Transcript().account,
+      patienceMs: 60_000,
+    };
     await takeFull({ place, name, origin: 'create' }, taking);
     return planLatest(await archiveIn(place));
   }
@@ -195,7 +202,7 @@ export class LoneNode extends Stage {
       await this.source(),
       new AbortController(),
     ];
-    const follower = await Archiver.open(place, source, { ...usual, ...given }, progress);
+    const follower = await Archiver.open(place, source, { ...usual, ...given }, progress.account);
     const running = follower.run(abort.signal);
     const stop = (): Promise<void> => {
       abort.abort();
@@ -222,7 +229,12 @@ export class LoneNode extends Stage {
       trustsClock: false,
       keepsUsers: false,
     };
-    const job = { plan, target: new Target(this.client), progress: new Transcript(), ...choices };
+    const job = {
+      plan,
+      target: new Target(this.client),
+      account: new Transcript().account,
+      ...choices,
+    };
     return restoreWhole({ ...job, changeSettings: async () => {}, ...given });
   }
 }

@@ -43,14 +43,14 @@ export async function start(from: number | LoneNode, to: number | LoneNode) {
   const follow = async (): Promise<void> => {
     const said = progress.lines.length;
     running.catch(() => {});
-    running = new ClusterImporter(sides, progress).run();
+    running = new ClusterImporter(sides, progress.account).run();
     const hasBegun = () => progress.lines.slice(said).some((it) => /^(copied|going on)/.test(it));
     await Promise.race([running, until(hasBegun)]);
   };
   const differences = async (): Promise<string[]> => {
     await caughtUp();
     const printed = new Transcript();
-    await new Comparison(sides, printed, TIMEOUT_MS).run();
+    await new Comparison(sides, printed.account, TIMEOUT_MS).run();
     return printed.lines.filter((line) => line.includes('\t'));
   };
   /** Locks the importer out, and lets the source drop the entries of `write`. */

@@ -70,7 +70,9 @@ export function addCheck(group: Command): void {
     .addOption(httpOption())
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption());
-  withAccess(command).action((flags: Flags) => runTransfer((progress) => check(flags, progress)));
+  withAccess(command).action((flags: Flags) =>
+    runTransfer((account) => check(flags, account.progress)),
+  );
 }
 
 async function check(flags: Flags, progress: Progress): Promise<number> {

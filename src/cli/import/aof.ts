@@ -3,7 +3,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import { AofFile } from '../../transfer/aof/aof-file.ts';
 import { AofImport } from '../../transfer/aof/from-aof.ts';
 import { readManifest } from '../../transfer/aof/manifest.ts';
@@ -15,7 +15,7 @@ import type { ImportFlags } from './live.ts';
 export interface FileJob {
   readonly flags: ImportFlags;
   readonly access: Access;
-  readonly progress: Progress;
+  readonly account: Account;
 }
 
 interface Opened {
@@ -37,15 +37,15 @@ export async function fromManifest(manifest: string, job: FileJob): Promise<numb
 }
 
 export async function fromAof(opened: readonly Opened[], job: FileJob): Promise<number> {
-  const { flags, access, progress } = job;
+  const { flags, access, account } = job;
   if (flags.db !== undefined || flags.match !== '*' || flags.encoding !== undefined) {
     throw usage('an append-only file is replayed whole: without --db, --match and --encoding.');
   }
   const files: AofFile[] = [];
   for (const { path, handle } of opened) {
-    files.push(await AofFile.of(path, handle, progress).catch(refusing(path, 'byte')));
+    files.push(await AofFile.of(path, handle, account).catch(refusing(path, 'byte')));
   }
-  const copy = new AofImport(files, progress);
+  const copy = new AofImport(files, account);
   const fence = flags.dryRun ? null : await Fence.openFor('redis', flags.to, flags.timeout, access);
   try {
     await copy.check(flags.skipCutTail === true);
@@ -54,6 +54,6 @@ export async function fromAof(opened: readonly Opened[], job: FileJob): Promise<
     await fence?.close();
   }
   const summary = `${fence === null ? 'checked' : 'replayed'} ${copy.summary}`;
-  progress.say(copy.hasSkipped ? `${summary}; skipped a cut tail` : summary);
+  account.progress.say(copy.hasSkipped ? `${summary}; skipped a cut tail` : summary);
   return EXIT.OK;
 }

@@ -14,7 +14,7 @@ import { EXIT } from '../../base/exit.ts';
 import { isDenial } from '../../client/access.ts';
 import { addressText, parseAddresses } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import { checkCluster } from '../../transfer/cluster-check.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { usage } from '../../transfer/failure.ts';
@@ -36,7 +36,7 @@ import {
 
 export const CLUSTER_URL_FORM = 'apex://[USER@]HOST:PORT[,…], or apexs:// for TLS';
 
-export async function fromCluster(url: string, flags: ClusterFlags, progress: Progress) {
+export async function fromCluster(url: string, flags: ClusterFlags, account: Account) {
   const step = stepOf(flags, url);
   if (step === null) {
     throw usage(
@@ -52,12 +52,12 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
     );
     // The target's files and password may be out of reach, so they are only named.
     const target = namesOf({ nodes: to, access: unreadAccessOf({ ...flags, tls: flags.toTls }) });
-    await reopenForced(old, target, progress).finally(() => old.close());
+    await reopenForced(old, target, account.progress).finally(() => old.close());
     return EXIT.OK;
   }
   const access = await accessOf({ ...flags, tls: flags.toTls });
   const connection = new ClusterConnection(to, flags.timeout, access);
-  const guard = guardOf(flags, access, progress);
+  const guard = guardOf(flags, access, account.progress);
   let fence: Fence | null = null;
   try {
     await connection.open('--to');
@@ -65,15 +65,15 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
     fence.source = namesOf(from);
     const choices = { isForced, sparesSuccessor, acceptsSettings: flags.acceptSettings === true };
     if (step !== 'promote')
-      return await runStep(step, { from, fence, connection, guard, ...choices }, progress);
+      return await runStep(step, { from, fence, connection, guard, ...choices }, account);
     const lookout = withImporter(lookoutFor(from, fence), fence);
-    await promote({ lookout, fence, connection, isForced }, progress);
+    await promote({ lookout, fence, connection, isForced }, account);
     return EXIT.OK;
   } catch (error) {
     // A source that is secured refuses its importer before that has read the change.
     const isRefusedBySource = error instanceof BackupError && isDenial(error.code);
     if (step === 'follow' && isRefusedBySource) {
-      await protectStandby(from, { fence: fence!, guard }, progress);
+      await protectStandby(from, { fence: fence!, guard }, account.progress);
     }
     throw error;
   } finally {
@@ -96,35 +96,35 @@ interface Sides {
 async function runStep(
   step: Step,
   { from, fence, connection, acceptsSettings, ...choices }: Sides,
-  progress: Progress,
+  account: Account,
 ) {
   if (step === 'check') {
     const source = await Fence.open(from.nodes, from.timeoutMs, from.access).catch(throwOfSource);
-    const checked = checkCluster({ source, target: fence }, from.timeoutMs, progress);
+    const checked = checkCluster({ source, target: fence }, from.timeoutMs, account.progress);
     const logins = watchOf(choices.guard, () => visitCluster(from, source));
     return await checked
-      .then((obstacles) => reportCheck(obstacles, logins, progress))
+      .then((obstacles) => reportCheck(obstacles, logins, account))
       .finally(() => source.close());
   }
-  const origin = await ClusterOrigin.open(from, progress);
+  const origin = await ClusterOrigin.open(from, account.progress);
   if (step === 'compare') {
     return await compare(
-      new Comparison({ origin, fence, connection }, progress, from.timeoutMs),
-      progress,
+      new Comparison({ origin, fence, connection }, account, from.timeoutMs),
+      account.progress,
     );
   }
   connection.close();
   if (step === 'follow') {
-    await new ClusterImporter({ origin, fence, connection, ...choices }, progress).run();
-    progress.say(`${fence.name} takes writes now, and follows ${origin.name} no more`);
+    await new ClusterImporter({ origin, fence, connection, ...choices }, account).run();
+    account.progress.say(`${fence.name} takes writes now, and follows ${origin.name} no more`);
     return EXIT.OK;
   }
   const old = await origin.fence();
   try {
-    if (step === 'reopen') await reopen({ origin, old, fence }, progress);
+    if (step === 'reopen') await reopen({ origin, old, fence }, account.progress);
     else {
-      await cutOverFrom({ origin, old, fence, acceptsSettings }, progress, from.timeoutMs);
-      progress.say(openedText(origin.name, fence.name));
+      await cutOverFrom({ origin, old, fence, acceptsSettings }, account, from.timeoutMs);
+      account.progress.say(openedText(origin.name, fence.name));
     }
     return EXIT.OK;
   } finally {

@@ -6,7 +6,6 @@ import { EXIT } from '../../base/exit.ts';
 import { ETCD_KEYS } from '../../core/features/etcd/holding.ts';
 import { etcdRevisionAfterFile } from '../../core/revisions.ts';
 import { countText } from '../../terminal/progress.ts';
-import { accountOf } from '../../transfer/account.ts';
 import { loadEtcdState } from '../../transfer/etcd/load.ts';
 import { START_BYTES, startsAsBolt } from '../../transfer/etcd-file/bolt.ts';
 import { type EtcdSnapshot, readEtcdSnapshot } from '../../transfer/etcd-file/snapshot.ts';
@@ -32,7 +31,7 @@ export async function fromEtcdFile(
   handle: FileHandle,
   job: FileJob,
 ): Promise<number> {
-  const { flags, access, progress } = job;
+  const { flags, access, account } = job;
   if (flags.db !== undefined || flags.match !== '*' || flags.encoding || flags.skipCutTail) {
     throw usage(
       "etcd's snapshot is imported whole: without --db, --match, --encoding and --skip-cut-tail.",
@@ -45,30 +44,32 @@ export async function fromEtcdFile(
     if (snapshot.hasTornMeta) {
       const text = `one of the file's two meta pages is damaged. As in etcd the other one counts, so writes after revision ${revision} may be missing`;
       const isAccepted = flags.skipHashCheck === true;
-      accountOf(progress).miss({ part: ETCD_KEYS, text, count: null, isAccepted });
+      account.miss({ part: ETCD_KEYS, text, count: null, isAccepted });
     }
     if (!flags.dryRun) {
       const fence = await openTarget(flags, access);
-      const guard = guardOf(flags, access, progress);
+      const guard = guardOf(flags, access, account.progress);
       try {
         const source = { name: `the etcd that saved ${path}`, exposure: closedIn('etcd') };
         if (snapshot.needsLogin) await guard.admit(source);
         const next = flags.keepRevision ? revision : etcdRevisionAfterFile(Date.now(), revision);
-        await loadEtcdState(fence, { ...snapshot, revision: next }, progress);
+        await loadEtcdState(fence, { ...snapshot, revision: next }, account);
         if (next > revision)
-          progress.say(`note: the cluster goes on from revision ${next}, so watchers list again`);
+          account.progress.say(
+            `note: the cluster goes on from revision ${next}, so watchers list again`,
+          );
       } finally {
         guard.close();
         await fence.close();
       }
     }
     if (userCount > 0) {
-      progress.say(
+      account.progress.say(
         `note: users and roles are not imported, and the file has ${countText(userCount, 'user')}. Add them with etcdctl`,
       );
     }
     const counts = `${countText(keyCount, 'key')} and ${countText(leases.length, 'lease')}`;
-    progress.say(
+    account.progress.say(
       `${flags.dryRun ? 'checked' : 'imported'} ${counts} of etcd, at revision ${revision}`,
     );
     return EXIT.OK;
@@ -83,16 +84,19 @@ async function unpacked(handle: FileHandle): Promise<FileHandle> {
   return content.isGzipped ? await copyOf(content.chunks({ position: 0 })) : handle;
 }
 
-async function snapshotIn(handle: FileHandle, { flags, progress }: FileJob): Promise<EtcdSnapshot> {
+async function snapshotIn(handle: FileHandle, { flags, account }: FileJob): Promise<EtcdSnapshot> {
   const { size } = await handle.stat();
   const read = (at: number, length: number): Uint8Array => {
     const bytes = Buffer.allocUnsafe(length);
     return bytes.subarray(0, readSync(handle.fd, bytes, 0, length, at));
   };
   if (flags.skipHashCheck) {
-    progress.say(
+    account.progress.say(
       "note: without the hash, a changed value is not noticed. If etcd has crashed, its file also lacks the last writes, which are only in etcd's log",
     );
   }
-  return readEtcdSnapshot({ size, read }, { checksHash: !flags.skipHashCheck, progress });
+  return readEtcdSnapshot(
+    { size, read },
+    { checksHash: !flags.skipHashCheck, progress: account.progress },
+  );
 }

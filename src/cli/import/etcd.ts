@@ -3,6 +3,7 @@
 import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { checkEtcd } from '../../transfer/etcd/check.ts';
 import { type EtcdAccess, EtcdClient } from '../../transfer/etcd/client.ts';
@@ -33,7 +34,7 @@ import { handshakesOf, tlsOptionsOf } from './tls.ts';
 export async function fromEtcd(
   text: string,
   flags: ImportFlags,
-  progress: Progress,
+  account: Account,
 ): Promise<number> {
   const [step, isForced] = [stepOf(flags, text), flags.force === true];
   if (isForced && step === null)
@@ -44,32 +45,36 @@ export async function fromEtcd(
   let guard: CopyGuard | null = null;
   try {
     if (step === 'check' && !flags.isTargetNamed)
-      return await reportCheck(await checkEtcd(client, null, progress), null, progress);
+      return await reportCheck(await checkEtcd(client, null, account.progress), null, account);
     const access = await accessOf({ ...flags, tls: flags.toTls });
-    guard = guardOf(flags, access, progress);
+    guard = guardOf(flags, access, account.progress);
     const logins = watchOf(guard, () =>
       visitEtcd(client.name, etcd, handshakesOf(flags, etcd.tls)),
     );
     if (step === 'check') {
       const quota = await quotaAt(flags.to, flags.timeout, access);
-      return await reportCheck(await checkEtcd(client, quota, progress), logins, progress);
+      return await reportCheck(await checkEtcd(client, quota, account.progress), logins, account);
     }
     fence = await openTarget(flags, access);
     fence.source = { name: client.name };
-    if (step === null) return await copy(client, fence, logins, progress);
+    if (step === null) return await copy(client, fence, logins, account.progress);
     if (step === 'compare')
-      return await compare(new EtcdComparison(client, fence, progress), progress);
+      return await compare(new EtcdComparison(client, fence, account.progress), account.progress);
     if (step === 'follow') {
-      const feed = new EtcdFeed(client, fence, isForced, progress);
+      const feed = new EtcdFeed(client, fence, isForced, account.progress);
       const sides = { fence, logins };
-      return await untilCutOver(() => follow(feed, sides.fence, progress, logins), sides, progress);
+      return await untilCutOver(
+        () => follow(feed, sides.fence, account.progress, logins),
+        sides,
+        account.progress,
+      );
     }
     if (!isForced) await logins.review(false);
-    await cutOverFromEtcd(client, fence, isForced, progress);
-    progress.say(
+    await cutOverFromEtcd(client, fence, isForced, account);
+    account.progress.say(
       'note: stop etcd now. A client that only watches or renews a lease would otherwise stay there',
     );
-    return reportOpened(client.name, fence, isForced, progress);
+    return reportOpened(client.name, fence, isForced, account.progress);
   } finally {
     client.close();
     guard?.close();

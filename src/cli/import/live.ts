@@ -8,7 +8,7 @@ import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
-import { accountOf } from '../../transfer/account.ts';
+import type { Account } from '../../transfer/account.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { EtcdWriter } from '../../transfer/etcd/target.ts';
 import {
@@ -151,10 +151,8 @@ export function stepOf(flags: LiveFlags, source: string): Step | null {
 }
 
 /** A Redis Cluster that hides its moving slots may lack keys at every master. */
-export const originOf = (redis: RedisAccess, progress: Progress): RedisOrigin =>
-  new RedisOrigin(redis, (text) =>
-    accountOf(progress).miss({ part: 'masters', text, count: null }),
-  );
+export const originOf = (redis: RedisAccess, account: Account): RedisOrigin =>
+  new RedisOrigin(redis, (text) => account.miss({ part: 'masters', text, count: null }));
 
 export interface Move {
   readonly redis: RedisAccess;
@@ -163,16 +161,16 @@ export interface Move {
   readonly handshakes: Handshakes;
 }
 
-export async function runStep(step: Step, move: Move, progress: Progress): Promise<number> {
+export async function runStep(step: Step, move: Move, account: Account): Promise<number> {
   const { redis, flags, access } = move;
   const { to, force: isForced = false } = flags;
   if (redis.url.database !== null && redis.url.database !== 0) {
     throw usage(`${STEPS[step][0]} takes all databases. Remove the number from the URL.`);
   }
-  const origin = originOf({ ...redis, url: { ...redis.url, database: null } }, progress);
+  const origin = originOf({ ...redis, url: { ...redis.url, database: null } }, account);
   const connection = new ClusterConnection(to, redis.timeoutMs, access);
   const { timeoutMs } = redis;
-  const guard = guardOf(flags, access, progress);
+  const guard = guardOf(flags, access, account.progress);
   const logins = watchOf(guard, async () =>
     visitRedis({ name: origin.name, address: await origin.entry(), timeoutMs }, move.handshakes),
   );
@@ -180,9 +178,9 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   try {
     if (step === 'check') {
       const target = flags.isTargetNamed ? await quotaAt(to, redis.timeoutMs, access) : null;
-      const check = new RedisCheck(origin, target, progress);
+      const check = new RedisCheck(origin, target, account);
       await check.run();
-      return await reportCheck(check.obstacles, target === null ? null : logins, progress);
+      return await reportCheck(check.obstacles, target === null ? null : logins, account);
     }
     await connection.open('--to');
     if (step !== 'compare') connection.close();
@@ -190,19 +188,21 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     if (step === 'follow') {
       const following = { origin, fence, isForced, logins };
       await demandNoStandby(following);
-      return await untilCutOver(() => followRedis(following, progress), following, progress);
+      return await untilCutOver(() => followRedis(following, account), following, account.progress);
     }
-    const comparison = new Comparison({ origin, fence, connection }, progress, timeoutMs);
-    if (step !== 'cutOver') return await compare(comparison, progress);
+    const comparison = new Comparison({ origin, fence, connection }, account, timeoutMs);
+    if (step !== 'cutOver') return await compare(comparison, account.progress);
     await demandNoStandby({ origin, fence });
     if (!isForced) await logins.review(false);
-    if (!isForced) reportStalled(await fence.awaitIndexes(progress), progress);
-    if (!isForced) await demandMovable(origin, fence, progress, 'There was no cut-over.');
+    if (!isForced) reportStalled(await fence.awaitIndexes(account.progress), account);
+    if (!isForced) await demandMovable(origin, fence, account, 'There was no cut-over.');
     const options = { timeoutMs, contents: comparison, isOwnKind: isOfRedis };
     if (origin.skipsModuleData)
-      progress.say('note: the cluster lacks the data of modules. --compare lists those keys');
-    await cutOver(fence, isForced ? null : unsealed(origin), progress, options);
-    return reportOpened(isForced ? 'Redis' : origin.name, fence, isForced, progress);
+      account.progress.say(
+        'note: the cluster lacks the data of modules. --compare lists those keys',
+      );
+    await cutOver(fence, isForced ? null : unsealed(origin), account, options);
+    return reportOpened(isForced ? 'Redis' : origin.name, fence, isForced, account.progress);
   } finally {
     origin.close();
     guard.close();
@@ -212,18 +212,20 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
 }
 
 /** Ends a check that has found so many obstacles. `logins` is null if the user has named no cluster. */
-export async function reportCheck(found: number, logins: SourceWatch | null, progress: Progress) {
+export async function reportCheck(found: number, logins: SourceWatch | null, account: Account) {
   const unknown = (error: unknown): null => {
     if (!isPassing(error) && !isRefused(error)) throw error;
-    progress.print(`${'unknown'.padEnd(10)}whether the copy would be more open than its source`);
+    account.progress.print(
+      `${'unknown'.padEnd(10)}whether the copy would be more open than its source`,
+    );
     return null;
   };
   const openCopy = (await logins?.obstacle().catch(unknown)) ?? null;
-  if (openCopy !== null) progress.print(`${'refused'.padEnd(10)}${openCopy}`);
+  if (openCopy !== null) account.progress.print(`${'refused'.padEnd(10)}${openCopy}`);
   const obstacles = found + Number(openCopy !== null);
-  if (obstacles > 0) progress.say(`${countText(obstacles, 'thing')} cannot move`);
-  demandWhole(progress, 'Nothing was copied.');
-  if (obstacles === 0) progress.say('all keys can move');
+  if (obstacles > 0) account.progress.say(`${countText(obstacles, 'thing')} cannot move`);
+  demandWhole(account, 'Nothing was copied.');
+  if (obstacles === 0) account.progress.say('all keys can move');
   return obstacles === 0 ? EXIT.OK : EXIT.ERROR;
 }
 

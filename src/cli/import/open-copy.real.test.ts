@@ -15,7 +15,7 @@ async function start() {
     progress,
     secure: () => source.run('ACL SETUSER default >tulip'),
     run: (login: string, more: object = {}) =>
-      fromEtcd(`etcd://${login}${source.hostPort}`, { ...flags, ...more }, progress),
+      fromEtcd(`etcd://${login}${source.hostPort}`, { ...flags, ...more }, progress.account),
   };
 }
 

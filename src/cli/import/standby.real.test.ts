@@ -18,7 +18,7 @@ function step(
 ) {
   const places = { to: [to.address()], http: [from.address(1, 'httpPort')] };
   const url = `apex://${from.hostPort}`;
-  return fromCluster(url, { ...places, ...flags, timeout: TIMEOUT_MS }, progress);
+  return fromCluster(url, { ...places, ...flags, timeout: TIMEOUT_MS }, progress.account);
 }
 
 test('a standby is not replaced from Redis, nor promoted while its source refuses the login', async () => {
@@ -34,7 +34,7 @@ test('a standby is not replaced from Redis, nor promoted while its source refuse
     access: ANONYMOUS,
     handshakes: { tls: null, withoutCertificate: null },
   };
-  await expect(runStep('follow', move, new Transcript())).rejects.toThrow(
+  await expect(runStep('follow', move, new Transcript().account)).rejects.toThrow(
     /follows another cluster/,
   );
 
@@ -135,11 +135,11 @@ test('a wrong address does not promote a standby whose importer reaches the sour
     promote: true,
     timeout: TIMEOUT_MS,
   } as const;
-  await expect(fromCluster(url, flags, new Transcript())).rejects.toThrow(/still reaches/);
+  await expect(fromCluster(url, flags, new Transcript().account)).rejects.toThrow(/still reaches/);
 
   await Promise.all([source.client.close(), sides.old.close()]);
   await source.stop();
   await until(() => !view().isSourceUp);
-  await Promise.all([fromCluster(url, flags, new Transcript()), ended()]);
+  await Promise.all([fromCluster(url, flags, new Transcript().account), ended()]);
   await target.run('SET a 1');
 });

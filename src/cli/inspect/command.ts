@@ -49,7 +49,7 @@ export function register(program: Command): void {
     .option('--values', 'show values and scripts too, and truncate nothing')
     .option('--json', 'print one JSON object on each line')
     .action((path: string, flags: Flags) =>
-      runAction((progress) => inspect(path, flags, progress)),
+      runAction((account) => inspect(path, flags, account.progress)),
     );
 }
 

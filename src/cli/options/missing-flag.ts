@@ -1,4 +1,4 @@
-/** The flag that accepts the gaps of a copy. A command passes its value to `accountOf(progress).allow`. */
+/** The flag that accepts the gaps of a copy. A command passes its value to `Account.allow`. */
 import { Option } from 'commander';
 import type { SourcePart } from '../../core/features/gap.ts';
 import { MISSING_FLAG, PARTS, wordOfPart } from '../../transfer/account.ts';

@@ -6,7 +6,6 @@
  */
 
 import { type Command, Option } from 'commander';
-import { accountOf } from '../../transfer/account.ts';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../../transfer/safety/open-copy.ts';
 import { CLUSTER_URL_FORM, fromCluster } from '../import/cluster.ts';
 import { ACCEPT_SETTINGS_HELP, type ClusterFlags, type Step } from '../import/live.ts';
@@ -51,9 +50,9 @@ export function register(program: Command): void {
     if (step === 'cutOver') command.option('--accept-settings', ACCEPT_SETTINGS_HELP);
     if (['follow', 'cutOver', 'promote'].includes(step)) command.addOption(missingOption());
     command.action((url: string, flags: ClusterFlags & MissingFlags) =>
-      runNamingBoth(url, flags.to, (progress) => {
-        accountOf(progress).allow(flags.allowMissing);
-        return fromCluster(url, { ...flags, [step]: true, sparesSuccessor: true }, progress);
+      runNamingBoth(url, flags.to, (account) => {
+        account.allow(flags.allowMissing);
+        return fromCluster(url, { ...flags, [step]: true, sparesSuccessor: true }, account);
       }),
     );
   }
@@ -71,7 +70,7 @@ export function register(program: Command): void {
       "continue although the source has no record of the old cluster, and save all of the old cluster's keys",
     )
     .action((url: string, flags: GoBackFlags) =>
-      runNamingBoth(url, flags.to, (progress) => runGoBack(url, flags, progress)),
+      runNamingBoth(url, flags.to, (account) => runGoBack(url, flags, account)),
     );
 }
 

@@ -6,7 +6,7 @@ import { makeStandby, type Site } from '../../backup/standby/way-back.ts';
 import { EXIT } from '../../base/exit.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../../transfer/account.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { commandText } from '../../transfer/switch-over/advice.ts';
@@ -21,16 +21,16 @@ export interface GoBackFlags extends ClusterFlags {
   readonly toHttp?: readonly Address[];
 }
 
-export async function runGoBack(url: string, flags: GoBackFlags, progress: Progress) {
+export async function runGoBack(url: string, flags: GoBackFlags, account: Account) {
   const { to: nodes, timeout: timeoutMs, save: path } = flags;
   const from = await sourceOf(url, flags);
   const access = await accessOf({ ...flags, tls: flags.toTls });
   const http = flags.toHttp ?? httpAddressesIn({ addresses: nodes.map(addressText) });
   const connection = new ClusterConnection(nodes, timeoutMs, access);
-  const guard = new CopyGuard({ nodes, access, timeoutMs }, false, progress);
+  const guard = new CopyGuard({ nodes, access, timeoutMs }, false, account.progress);
   const sites: Site[] = [];
   const reach = async (cluster: ClusterAccess): Promise<Site> => {
-    const origin = await ClusterOrigin.open(cluster, progress);
+    const origin = await ClusterOrigin.open(cluster, account.progress);
     sites.push({ origin, fence: await origin.fence() });
     return sites.at(-1)!;
   };
@@ -41,11 +41,11 @@ export async function runGoBack(url: string, flags: GoBackFlags, progress: Progr
     const [active, old] = [await reach(from), await reach(to)];
     old.fence.source = active.origin;
     const confirm = () =>
-      confirmMoved({ active: from, old: to }, flags.clientsMoved === true, progress);
+      confirmMoved({ active: from, old: to }, flags.clientsMoved === true, account.progress);
     const isForced = flags.force === true;
-    await makeStandby({ active, old, connection, path, isForced, confirm }, progress);
-    await adviseLogin(active.fence, guard, progress);
-    progress.say(
+    await makeStandby({ active, old, connection, path, isForced, confirm }, account);
+    await adviseLogin(active.fence, guard, account.progress);
+    account.progress.say(
       `next, run ${commandText('follow', { source: active.origin, target: old.origin })}`,
     );
     return EXIT.OK;

@@ -2,9 +2,11 @@
  * Makes every message of `kv standby` name both clusters. Most come from code that imports and backups
  * share, and that knows only one side.
  */
+
 import { CommandError } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { Progress } from '../../terminal/progress.ts';
+import { Account } from '../../transfer/account.ts';
 import { runTransfer } from '../../transfer/failure.ts';
 import { partsOfUrl } from '../import/cluster.ts';
 
@@ -29,13 +31,13 @@ class NamingProgress extends Progress {
 export async function runNamingBoth(
   url: string,
   to: readonly Address[],
-  run: (progress: Progress) => Promise<number>,
+  run: (account: Account) => Promise<number>,
 ): Promise<void> {
   const source = partsOfUrl(url);
   // The command refuses such a URL without showing it, because it may hold a password.
   if (source === null) return await runTransfer(run);
   const progress = new NamingProgress([source.nodes, to]);
-  await runTransfer(run, progress).catch((error) => {
+  await runTransfer(run, new Account(progress)).catch((error) => {
     if (!(error instanceof CommandError)) throw error;
     throw Object.assign(error, { detail: progress.named(error.detail) });
   });

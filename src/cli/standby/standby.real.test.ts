@@ -39,7 +39,7 @@ function direction(from: LoneNode, to: LoneNode) {
     toHttp: [to.address(1, 'httpPort')],
   };
   const [flags, progress] = [{ ...ports, save, timeout: TIMEOUT_MS }, new Transcript()];
-  const step = (own: LiveFlags) => fromCluster(url, { ...flags, ...own }, progress);
+  const step = (own: LiveFlags) => fromCluster(url, { ...flags, ...own }, progress.account);
   return {
     save,
     step,
@@ -49,7 +49,7 @@ function direction(from: LoneNode, to: LoneNode) {
       return text;
     },
     goBack: (own: Partial<GoBackFlags> = {}) =>
-      runGoBack(url, { ...flags, clientsMoved: true, ...own }, progress),
+      runGoBack(url, { ...flags, clientsMoved: true, ...own }, progress.account),
     /** The lines of the file, without the one that only marks it. */
     saved: () =>
       (readFileSync(save, 'utf8').match(/.+/g) ?? [])
@@ -257,7 +257,7 @@ test('going back saves all keys of a site that has used its revisions a second t
   await follow();
   await east.run(...numbers(10).map(() => 'INCR visits'));
   await miss(async () => {});
-  await promote({ ...sides, isForced: false }, progress);
+  await promote({ ...sides, isForced: false }, progress.account);
   await putBack();
   await east.run('SET order paid');
   const back = direction(west, east);

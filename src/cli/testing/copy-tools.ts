@@ -95,7 +95,7 @@ export async function archive({ source, keys, timeoutMs }: Trial): Promise<void>
       await locate(path, {}),
       await Source.open(source.http, ANONYMOUS, 'backup', timeoutMs),
     ];
-    const archiver = await Archiver.open(place, cluster, options, progress);
+    const archiver = await Archiver.open(place, cluster, options, progress.account);
     const [stop, since] = [new AbortController(), performance.now()];
     const running = archiver.run(stop.signal);
     const isStored = () =>
@@ -233,7 +233,7 @@ const standbyOf = (trial: Trial): Importer => ({
   target: trial.target,
   api: 'all',
   run: (progress) =>
-    fromCluster(urlOf(trial.source), { ...flagsOf(trial), follow: true }, progress),
+    fromCluster(urlOf(trial.source), { ...flagsOf(trial), follow: true }, progress.account),
   hasCaughtUp: (says) => says(/^(copied|going on)/) && `${trial.target.keys}` === `${trial.keys}`,
 });
 
@@ -254,7 +254,9 @@ export function follow(trial: Trial): Promise<void> {
 
 export async function switchOver(trial: Trial): Promise<void> {
   const flags = { ...flagsOf(trial), cutOver: true } as const;
-  await cutOverBeside(standbyOf(trial), (it) => fromCluster(urlOf(trial.source), flags, it));
+  await cutOverBeside(standbyOf(trial), (it) =>
+    fromCluster(urlOf(trial.source), flags, it.account),
+  );
   const written = ['early', 'late'].flatMap(keysOfBatch);
   expect(trial.target.keys).toEqual(expect.arrayContaining([...written, ...trial.keys]));
   await trial.target.write('next');
@@ -267,7 +269,7 @@ export async function promote(trial: Trial, isForced = false): Promise<void> {
     ...(isForced && { force: true }),
   };
   const said = await refusing(async (progress) => {
-    await fromCluster(urlOf(trial.source), flags, progress);
+    await fromCluster(urlOf(trial.source), flags, progress.account);
     return progress.lines.join('\n');
   });
   expect(said).toMatch(/writes after \S+ may be missing/);
@@ -279,7 +281,7 @@ export async function goBack(trial: Trial, held: readonly string[]): Promise<voi
   const { source, target, keys } = trial;
   const save = source.pathOf(`${randomName()}.jsonl`);
   const flags = { ...flagsOf(trial), save, toHttp: target.http, clientsMoved: true };
-  await refusing((progress) => runGoBack(urlOf(source), flags, progress));
+  await refusing((progress) => runGoBack(urlOf(source), flags, progress.account));
   const saved = existsSync(save) ? readFileSync(save, 'utf8') : '';
   const isKept = (key: string): boolean => keys.includes(key) || saved.includes(`"${key}"`);
   // A standby is left as it is.
@@ -307,11 +309,12 @@ export function importEtcdFile(move: Move): Promise<void> {
 /** A step waits for others, so it cannot take its turn among the commands of `kv`. */
 function stepOf({ source, target, timeoutMs }: Move, step: 'follow' | 'cutOver'): Importer['run'] {
   const flags = { to: target.nodes, timeout: timeoutMs, match: '*', isTargetNamed: true };
-  if (source.api === 'etcd') return (it) => fromEtcd(source.url, { ...flags, [step]: true }, it);
+  if (source.api === 'etcd')
+    return (it) => fromEtcd(source.url, { ...flags, [step]: true }, it.account);
   const redis = { url: parseRedisUrl(source.url)!, tls: null, timeoutMs, password: '' };
 
   const handshakes = { tls: null, withoutCertificate: null };
-  return (it) => runStep(step, { flags, redis, handshakes, access: ANONYMOUS }, it);
+  return (it) => runStep(step, { flags, redis, handshakes, access: ANONYMOUS }, it.account);
 }
 
 const followerOf = (move: Move): Importer => ({

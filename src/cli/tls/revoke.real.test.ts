@@ -128,7 +128,7 @@ test('a restore does not revoke a certificate that a node uses, and says so', as
   onTestFinished(() => client.close());
   const progress = new Transcript();
   const revocation = { digest: digestOf(certificateOf(1)), label: 'node/1' };
-  await addRevocations({ target: new Target(client), progress }, [revocation]);
+  await addRevocations({ target: new Target(client), account: progress.account }, [revocation]);
   expect(progress.lines).toEqual([expect.stringMatching(/is not revoked: .*in use at node 1/)]);
 });
 

@@ -4,8 +4,8 @@ import type { FileHandle } from 'node:fs/promises';
 import { whyRounded } from '../../core/features/json/rounding.ts';
 import type { Change } from '../../core/features/replayed/stream-words.ts';
 import { dependsOnJsonModule } from '../../core/features/replayed/stream-words.ts';
-import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
-import { accountOf } from '../account.ts';
+import { countText, sizeText } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { Content } from '../files/content.ts';
 import { FileFault } from '../files/records.ts';
 import { CommandStream } from '../follow/command-stream.ts';
@@ -46,24 +46,19 @@ export class AofFile {
   length = 0;
   readonly #content: Content;
   readonly #snapshot: RdbFile | null;
-  readonly #progress: Progress;
+  readonly #account: Account;
 
-  private constructor(
-    path: string,
-    content: Content,
-    snapshot: RdbFile | null,
-    progress: Progress,
-  ) {
+  private constructor(path: string, content: Content, snapshot: RdbFile | null, account: Account) {
     this.path = path;
     this.#content = content;
     this.#snapshot = snapshot;
-    this.#progress = progress;
+    this.#account = account;
   }
 
   /** The caller closes `handle`. */
-  static async of(path: string, handle: FileHandle, progress: Progress): Promise<AofFile> {
+  static async of(path: string, handle: FileHandle, account: Account): Promise<AofFile> {
     const snapshot = await RdbFile.of(handle, { isPreamble: true });
-    return new AofFile(path, await Content.of(handle), snapshot, progress);
+    return new AofFile(path, await Content.of(handle), snapshot, account);
   }
 
   /** Only a snapshot tells which server has written it. */
@@ -88,7 +83,7 @@ export class AofFile {
     const cause = `${this.path} has ${countText(doubtful, 'JSON command')} whose paths or numbers may mean something else here than in Valkey`;
     const doubt = writer === 'valkey' ? '' : `. ${UNKNOWN_WRITER}`;
     const text = `${cause}. Have the server SAVE, and import its dump.rdb${doubt}`;
-    accountOf(this.#progress).miss({ part: 'keys', text, count: doubtful === 0 ? 0 : null });
+    this.#account.miss({ part: 'keys', text, count: doubtful === 0 ? 0 : null });
   }
 
   /**
@@ -97,7 +92,7 @@ export class AofFile {
    */
   async replay(sink: CommandSink, base: number): Promise<void> {
     if (this.#snapshot !== null) {
-      await loadSnapshot(sink, this.#snapshot, this.#progress);
+      await loadSnapshot(sink, this.#snapshot, this.#account);
       await sink.drain();
       if (base === 0) await demandKeys(sink.fence, this.keys);
     }
@@ -108,7 +103,7 @@ export class AofFile {
   }
 
   async #checkSnapshot(snapshot: RdbFile): Promise<void> {
-    const records = new RdbRecords(snapshot, this.#progress);
+    const records = new RdbRecords(snapshot, this.#account);
     const pass = { label: 'checking', note: () => {}, wants: null, isLast: true };
     for await (const { end } of records.records(pass)) {
       if (end === 'last') this.keys++;
@@ -127,7 +122,7 @@ export class AofFile {
       const wanted = chunk.subarray(0, Math.min(chunk.length, end - offset));
       await stream.feed(wanted);
       offset += wanted.length;
-      this.#progress.show(label, place.position, this.#content.size, sizeText);
+      this.#account.progress.show(label, place.position, this.#content.size, sizeText);
       if (offset === end) break;
     }
     return offset;

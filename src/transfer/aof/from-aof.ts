@@ -7,7 +7,8 @@
 
 import { EXIT } from '../../base/exit.ts';
 import { AOF_IMPORTER } from '../../core/features/follow/owners.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
+import { countText } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { demandWhole, TransferFailure } from '../failure.ts';
 import { refusing } from '../files/input-file.ts';
 import { FileFault } from '../files/records.ts';
@@ -24,11 +25,11 @@ export class AofImport {
   /** The last file's incomplete end was left out, as --skip-cut-tail asks. */
   hasSkipped = false;
   readonly #files: readonly AofFile[];
-  readonly #progress: Progress;
+  readonly #account: Account;
 
-  constructor(files: readonly AofFile[], progress: Progress) {
+  constructor(files: readonly AofFile[], account: Account) {
     this.#files = files;
-    this.#progress = progress;
+    this.#account = account;
   }
 
   get summary(): string {
@@ -48,16 +49,16 @@ export class AofImport {
         refuse(new FileFault(`it ends inside a command or a transaction${advice}`, file.end));
       }
       const rest = `${countText(file.length - file.end, 'byte')} from byte ${file.end} on`;
-      this.#progress.print(`${file.path}\tcut tail\t${rest}`);
+      this.#account.progress.print(`${file.path}\tcut tail\t${rest}`);
       this.hasSkipped = true;
     }
-    demandWhole(this.#progress, 'Nothing was imported.');
+    demandWhole(this.#account, 'Nothing was imported.');
   }
 
   async write(fence: Fence): Promise<void> {
     const clear = (sink: CommandSink) => sink.reset(OWN_KEYS);
     const write = (sink: CommandSink) => this.#replay(sink);
-    await fill(fence, { importer: AOF_IMPORTER, clear, write }, this.#progress);
+    await fill(fence, { importer: AOF_IMPORTER, clear, write }, this.#account.progress);
   }
 
   async #replay(sink: CommandSink): Promise<void> {
@@ -68,7 +69,7 @@ export class AofImport {
     }
     await sink.drain();
     await demandReplayed(sink.fence, base);
-    reportStalled(await sink.fence.awaitIndexes(this.#progress), this.#progress);
+    reportStalled(await sink.fence.awaitIndexes(this.#account.progress), this.#account);
   }
 }
 

@@ -1,8 +1,9 @@
 /** Opens a cluster that follows an etcd. The importer has compared the keys, so it mainly reads counts and leases. */
+
 import { ETCD_SOURCE, type Mark, type Marks } from '../../core/switch-over/marks.ts';
 import { isFollowing } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { cutOver } from '../follow/cut-over.ts';
 import type { Fence } from '../follow/fence.ts';
 import { Changes, type Event, isDelete } from './changes.ts';
@@ -17,14 +18,15 @@ export async function cutOverFromEtcd(
   client: EtcdClient,
   fence: Fence,
   isForced: boolean,
-  progress: Progress,
+  account: Account,
 ): Promise<void> {
   const statuses = await statusesOf(fence);
   const newWriter = async () => new EtcdWriter(fence, (await fence.status(CATALOG_GROUP)).attempt);
   const options = {
     timeoutMs: client.timeoutMs,
-    contents: new EtcdComparison(client, fence, progress),
-    lastStep: async () => copyLeases({ client, fence, writer: await newWriter() }, progress),
+    contents: new EtcdComparison(client, fence, account.progress),
+    lastStep: async () =>
+      copyLeases({ client, fence, writer: await newWriter() }, account.progress),
     isOwnKind: ({ source }: Mark) => source === ETCD_SOURCE,
   };
   const asksSource = !isForced && statuses.every(isFollowing);
@@ -37,7 +39,7 @@ export async function cutOverFromEtcd(
     ...originOf(client, lastWriteOf(client)),
     mayHaveWritten: (since: Marks) => mayHaveWritten(client, since.get(ETCD_SOURCE)!.offset),
   };
-  await cutOver(fence, isForced ? null : origin, progress, options);
+  await cutOver(fence, isForced ? null : origin, account, options);
 }
 
 async function mayHaveWritten(client: EtcdClient, after: number): Promise<boolean> {

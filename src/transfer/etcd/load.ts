@@ -5,7 +5,7 @@ import type { KeyValue } from '../../core/features/etcd/changes.ts';
 import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import { fill } from '../follow/fill.ts';
@@ -30,13 +30,13 @@ export type Loaded = Pick<EtcdState, 'revision' | 'keyCount'>;
 export async function loadEtcdState(
   fence: Fence,
   state: EtcdState,
-  progress: Progress,
+  account: Account,
 ): Promise<void> {
-  await loadWith(fence, progress, async (writer) => {
+  await loadWith(fence, account.progress, async (writer) => {
     let [keys, leases] = [0, 0];
     for await (const key of state.keys) {
       await writer.put(key);
-      progress.show("writing etcd's keys", ++keys, state.keyCount);
+      account.progress.show("writing etcd's keys", ++keys, state.keyCount);
     }
     for (const lease of state.leases) {
       await writer.grant(lease);
@@ -46,7 +46,7 @@ export async function loadEtcdState(
     const missing = (await heldTotal(fence, 'LEASES')).total - leases;
     if (missing > 0) {
       const text = `keys name ${countText(missing, 'lease')} that the source lacks, so they expire now`;
-      accountOf(progress).miss({ part: 'leased keys', text, count: null });
+      account.miss({ part: 'leased keys', text, count: null });
     }
     return state;
   });

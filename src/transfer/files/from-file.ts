@@ -2,7 +2,8 @@
 
 import { Glob } from '../../base/glob.ts';
 import type { Declaration } from '../../core/features/search/declarations.ts';
-import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { countText, sizeText } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { listKey } from '../listed-gaps.ts';
 import { hasExpiringFields, type Part, whyAltered, whyTooLarge } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
@@ -53,7 +54,7 @@ export interface RecordSource {
 export const textRecords = (
   file: TextFile,
   wanted: Format | null,
-  progress: Progress,
+  account: Account,
 ): RecordSource & { declarations: Declaration[]; hasSavedWrites: boolean } => ({
   unit: 'line',
   declarations: [],
@@ -75,8 +76,8 @@ export const textRecords = (
       const isWanted = wants?.(key) ?? true;
       if (isWanted) yield record;
       const reason = isWanted && isLast ? whyAltered(part) : null;
-      if (reason !== null) listKey(progress, { key, type: part.type, reason }, db);
-      progress.show(label, file.position, file.size, sizeText);
+      if (reason !== null) listKey(account, { key, type: part.type, reason }, db);
+      account.progress.show(label, file.position, file.size, sizeText);
     }
   },
 });

@@ -11,8 +11,8 @@ import type { Holding, KeyName, LinesTarget } from '../../core/features/holding.
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { ReadGrant } from '../../ports/reader.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
-import { type Account, accountOf } from '../account.ts';
+import { countText } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { Additions, partsAround } from '../additions.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
@@ -49,9 +49,8 @@ export class FileExport {
   exported = 0;
   /** The number of keys that were read and left out. */
   #skipped = 0;
-  readonly #account: Account;
   readonly #connection: ClusterConnection;
-  readonly #progress: Progress;
+  readonly #account: Account;
   /** The writer of CSV, or null if the format is JSON lines. */
   readonly #csv: CsvWriter | null;
   readonly #server: Server;
@@ -60,11 +59,10 @@ export class FileExport {
   #total = 0;
   readonly #additions = new Additions([]);
 
-  constructor(connection: ClusterConnection, csv: CsvWriter | null, progress: Progress) {
+  constructor(connection: ClusterConnection, csv: CsvWriter | null, account: Account) {
     this.#connection = connection;
     this.#csv = csv;
-    this.#account = accountOf(progress);
-    this.#progress = progress;
+    this.#account = account;
     const reason = csv && 'CSV holds only strings; use --format jsonl';
     const lacks = (key: Uint8Array, what: string): void => {
       const text = `the key ${nameOf(key)} in database ${connection.database} lacks ${what}`;
@@ -88,7 +86,7 @@ export class FileExport {
         await this.#missAny(holding, 'the format cannot hold them');
     }
     await this.#writeKeys(selection, write);
-    if (takesAll) this.#progress.say(apartText(path));
+    if (takesAll) this.#account.progress.say(apartText(path));
   }
 
   /** Writes a holding, or reads what it adds to the selected keys. An export of only some keys has no declarations. */
@@ -125,10 +123,10 @@ export class FileExport {
       connection.database = db;
       const attached = await attachedKeys({ server: this.#server, readable, db, scope });
       const shortfall = await findShortfall(
-        () => scope.count(this.#reader, this.#progress),
+        () => scope.count(this.#reader, this.#account.progress),
         () => this.#writeDatabase(scope, attached, write),
       );
-      reportShortfall(shortfall, `database ${db}`, this.#progress);
+      reportShortfall(shortfall, `database ${db}`, this.#account);
     }
     for (const added of this.#additions.restAt(Date.now())) {
       const { expiresAt } = added;
@@ -225,7 +223,7 @@ export class FileExport {
   #show(detail: string): void {
     const label =
       this.#total === 0 ? `exported ${countText(this.exported, 'key')}` : 'exporting keys';
-    this.#progress.show(label + detail, this.#read, this.#total);
+    this.#account.progress.show(label + detail, this.#read, this.#total);
   }
 
   #skip({ key, type, reason }: Skipped): void {

@@ -22,7 +22,7 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { notesOn } from '../failure.ts';
 import { isUnknownCommand } from '../field-times.ts';
@@ -77,7 +77,7 @@ export class Comparison {
   /** The number of keys of modules, which the move leaves out. They are not among `keys`. */
   skipped = 0;
   readonly #sides: Sides;
-  readonly #progress: Progress;
+  readonly #account: Account;
   readonly #note: ReturnType<typeof notesOn>;
   readonly #timeoutMs: number;
   readonly #reader: KeyReader;
@@ -86,19 +86,22 @@ export class Comparison {
   #undecided = new Map<string | null, string[]>();
   #only: ReadonlyMap<string | null, readonly string[]> | null = null;
 
-  constructor(sides: Sides, progress: Progress, timeoutMs: number) {
+  constructor(sides: Sides, account: Account, timeoutMs: number) {
     this.#sides = sides;
-    this.#progress = progress;
-    this.#note = notesOn(progress);
+    this.#account = account;
+    this.#note = notesOn(account.progress);
     this.#timeoutMs = timeoutMs;
-    this.#reader = readerOf(sides.connection, progress);
+    this.#reader = readerOf(sides.connection, account.progress);
   }
 
   /** Prints each key that differs, and what it does not compare. Then it counts the keys. */
   async run(): Promise<void> {
-    for (const text of await this.#compareAll(true)) this.#progress.say(text);
+    for (const text of await this.#compareAll(true)) this.#account.progress.say(text);
     if (this.differing > 0) return;
-    await demandSameCounts({ ...this.#sides, catchUp: () => this.#catchUp() }, this.#progress);
+    await demandSameCounts(
+      { ...this.#sides, catchUp: () => this.#catchUp() },
+      this.#account.progress,
+    );
   }
 
   /** Only prints each key that differs. A second call compares just the keys that the first left undecided. */
@@ -148,7 +151,7 @@ export class Comparison {
     const notes = areComplete(wanted)
       ? settingsNotes(differencesOf(wanted, await settingsIn(askingThrough(fence))), fence)
       : ['note: settings are not compared; that needs the right `admin`'];
-    for (const note of notes) this.#progress.say(note);
+    for (const note of notes) this.#account.progress.say(note);
   }
 
   /** Compares a holding with few items. The cluster may have items of its own. */
@@ -162,12 +165,14 @@ export class Comparison {
     const { connection } = this.#sides;
     const [wanted, held] = [await list(source), await list(connection)];
     if (wanted === null || held === null) {
-      return this.#progress.say(`note: ${name} are not compared; a cluster refused to list them`);
+      return this.#account.progress.say(
+        `note: ${name} are not compared; a cluster refused to list them`,
+      );
     }
     const own = [...held.keys()].filter((item) => !wanted.has(item));
     if (own.length > 0) {
       const items = own.map((item) => printable(latin1Bytes(item))).join(', ');
-      this.#progress.say(`note: the cluster has ${name} that the source lacks: ${items}`);
+      this.#account.progress.say(`note: the cluster has ${name} that the source lacks: ${items}`);
     }
     for (const item of wanted.keys()) {
       if (wanted.get(item) !== held.get(item)) this.#suspects.add(item);
@@ -227,7 +232,7 @@ export class Comparison {
         } else if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
       }
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
-      this.#progress.show('comparing', this.keys - before, total);
+      this.#account.progress.show('comparing', this.keys - before, total);
       batch = next;
     }
   }
@@ -240,7 +245,7 @@ export class Comparison {
       for (const key of missing) this.#suspects.add(latin1(key));
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
       [page, seen] = [next, seen + keys.length];
-      this.#progress.show('looking for keys that only the cluster has', seen, total);
+      this.#account.progress.show('looking for keys that only the cluster has', seen, total);
     }
   }
 
@@ -254,7 +259,9 @@ export class Comparison {
     const [probe] = await source.send([comparison.probe]);
     if (isUnknownCommand(probe!)) return;
     if (codeOf(probe!) === 'FORBIDDEN') {
-      return this.#progress.say(`note: ${name} are not compared; that needs the right \`admin\``);
+      return this.#account.progress.say(
+        `note: ${name} are not compared; that needs the right \`admin\``,
+      );
     }
     const reading = (cluster: ClusterConnection) => async (keys: Iterable<string>) =>
       digestsIn(await converse(comparison.stampsOf(serverOf(cluster), [...keys])));
@@ -315,7 +322,7 @@ export class Comparison {
 
   /** A key gets an expiry of its own if its lease lies in another group. The operator may have accepted that. */
   #mayHaveLeftLease(wanted: Digest | undefined, got: Digest | undefined): boolean {
-    if (!accountOf(this.#progress).allows('leased keys') || !got?.expiry) return false;
+    if (!this.#account.allows('leased keys') || !got?.expiry) return false;
     const isEarlier = got.expiry.leftMs < (wanted?.expiry?.leftMs ?? Infinity);
     return isEarlier && differenceOf(wanted, got) === 'another expiry';
   }
@@ -327,7 +334,7 @@ export class Comparison {
   #listSkipped(key: string, { type }: Digest, place: string | null): void {
     const [name, kind] = [key, typeName(type)].map((it) => printable(latin1Bytes(it)));
     this.skipped++;
-    this.#progress.print(
+    this.#account.progress.print(
       [name, `left out: ${kind}`, ...(place === null ? [] : [place])].join('\t'),
     );
   }
@@ -336,7 +343,7 @@ export class Comparison {
     const cells = [printable(latin1Bytes(key)), difference, ...(place === null ? [] : [place])];
     this.differing++;
     this.differingParts.set(part, (this.differingParts.get(part) ?? 0) + 1);
-    this.#progress.print(cells.join('\t'));
+    this.#account.progress.print(cells.join('\t'));
   }
 
   #catchUp(): Promise<unknown> {

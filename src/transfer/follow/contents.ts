@@ -10,7 +10,7 @@ import type { SourcePart } from '../../core/features/gap.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { ComparisonState } from '../../core/switch-over/marks.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import { demandWhole, isRefused, TransferFailure } from '../failure.ts';
 import { totalOf } from '../safety/counts.ts';
 import { failureOf } from '../switch-over/messages.ts';
@@ -82,15 +82,16 @@ export async function demandSameContents(
   sides: Sides,
   found: ComparisonState | null,
   own: Contents,
-  progress: Progress,
+  account: Account,
 ): Promise<void> {
   if (found !== null && (found.differing > 0 || !(await isSmall(sides)))) {
-    for (const line of found.lines) progress.say(line);
-    accountOf(progress).miss({ part: 'keys', text: null, count: found.differing });
-    return demandWhole(progress, NO_CUT_OVER);
+    for (const line of found.lines) account.progress.say(line);
+    account.miss({ part: 'keys', text: null, count: found.differing });
+    return demandWhole(account, NO_CUT_OVER);
   }
-  if (found === null) progress.say('note: no importer has compared the keys, so that happens now');
-  await demandEqual(own, progress, {
+  if (found === null)
+    account.progress.say('note: no importer has compared the keys, so that happens now');
+  await demandEqual(own, account, {
     effect: `${NO_CUT_OVER} A new start of the importer repairs keys.`,
   });
 }
@@ -98,19 +99,19 @@ export async function demandSameContents(
 /** Runs the comparison, and throws for its gaps. While `writersRun`, a key that keeps changing is none yet. */
 export async function demandEqual(
   contents: Contents,
-  progress: Progress,
+  account: Account,
   { effect = NO_CUT_OVER, writersRun = false } = {},
 ): Promise<void> {
   const miss = (text: string | null, count: number | null): void =>
-    accountOf(progress).miss({ part: 'keys', text, count });
+    account.miss({ part: 'keys', text, count });
   await contents.runOnContents().catch((error) => {
     if (!isRefused(error)) throw error;
     miss(`the keys were not compared: ${error.message}`, null);
   });
   const { differing, undecided } = contents;
   for (const [part, count] of contents.differingParts ?? [['keys', differing] as const])
-    accountOf(progress).miss({ part, text: null, count });
+    account.miss({ part, text: null, count });
   if (!writersRun)
     miss(`${countText(undecided, 'key')} kept changing, and could not be compared`, undecided);
-  demandWhole(progress, differing > 0 ? effect : NO_CUT_OVER);
+  demandWhole(account, differing > 0 ? effect : NO_CUT_OVER);
 }

@@ -9,7 +9,7 @@ import {
   marksOf,
   type Statuses,
 } from '../../core/switch-over/status.ts';
-import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import { demandRoom, noteLimits } from '../safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../safety/second-check.ts';
@@ -50,23 +50,23 @@ export interface CutOverOptions {
 export async function cutOver(
   fence: Fence,
   origin: Unsealed | null,
-  progress: Progress,
+  account: Account,
   { timeoutMs, contents, lastStep, isOwnKind }: CutOverOptions,
 ): Promise<void> {
-  if (origin === null) await noteLimits(fence, progress);
+  if (origin === null) await noteLimits(fence, account.progress);
   const check = async (): Promise<void> => {
     const sides = { origin: origin!, fence };
     // A repair may still change the counts.
-    const found = await untilCompared(sides, progress, timeoutMs);
+    const found = await untilCompared(sides, account.progress, timeoutMs);
     await demandFitToOpen({ ...sides, catchUp: () => catchUp(sides, timeoutMs, 'no cut-over') });
-    await demandRoom(fence, null, progress);
-    await demandSameContents(sides, found, contents, progress);
+    await demandRoom(fence, null, account.progress);
+    await demandSameContents(sides, found, contents, account);
     await lastStep?.();
   };
   const wording = { source: origin ?? SOME_SOURCE, target: fence };
   const seen = await drive(
     { kind: 'cut-over-unsealed', isForced: origin === null },
-    { target: fence, tips: () => origin!.tips(), check, progress, timeoutMs },
+    { target: fence, tips: () => origin!.tips(), check, progress: account.progress, timeoutMs },
     wording,
   );
   if (seen.every(isFollowing)) return;

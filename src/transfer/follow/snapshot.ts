@@ -1,7 +1,8 @@
 /** Writes an RDB file to a cluster that follows. Later commands may still need its overdue keys. */
 
 import { EXIT } from '../../base/exit.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
+import { countText } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { CollectionCommands, type Template } from '../commands.ts';
 import { demandWhole, TransferFailure } from '../failure.ts';
 import type { KeyRecord } from '../files/records.ts';
@@ -14,10 +15,10 @@ import type { CommandSink } from './sink.ts';
 export async function loadSnapshot(
   sink: CommandSink,
   file: RdbFile,
-  progress: Progress,
+  account: Account,
   { withLibraries = true, knowsIndexes = false, skipsModuleData = false } = {},
 ): Promise<number> {
-  const records = new RdbRecords(file, progress, knowsIndexes);
+  const records = new RdbRecords(file, account, knowsIndexes);
   const pass = { label: 'copying the snapshot', note: () => {}, wants: null, isLast: true };
   let collection = new CollectionCommands();
   let keys = 0;
@@ -43,8 +44,8 @@ export async function loadSnapshot(
     const message = `a cluster cannot hold ${countText(refused, 'item')} of the snapshot.`;
     throw new TransferFailure(EXIT.ERROR, `${message} ${remedy}`);
   }
-  demandWhole(progress, 'The copy has stopped.');
-  if (skipped > 0) progress.say(`left out ${countText(skipped, 'item')} of modules`);
+  demandWhole(account, 'The copy has stopped.');
+  if (skipped > 0) account.progress.say(`left out ${countText(skipped, 'item')} of modules`);
   for (const source of withLibraries ? records.libraries : []) {
     for (const group of sink.fence.groups)
       sink.write(group, ['FUNCTION', 'LOAD', 'REPLACE', source], 0);

@@ -8,9 +8,9 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
 import { TOO_LONG } from '../../core/rdb/input.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
-import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import { FileFault, type ReadRecord } from '../files/records.ts';
@@ -37,15 +37,15 @@ export class RdbRecords implements RecordSource {
   /** The sources of the function libraries. The last pass collects them, unless it takes only some keys. */
   readonly libraries: Uint8Array[] = [];
   readonly #file: RdbFile;
-  readonly #progress: Progress;
+  readonly #account: Account;
   readonly #modules = new Set<string>();
   readonly #knowsIndexes: boolean;
 
   /** `knowsIndexes`: the caller has the definitions of the search indexes from the running server. */
-  constructor(file: RdbFile, progress: Progress, knowsIndexes = false) {
+  constructor(file: RdbFile, account: Account, knowsIndexes = false) {
     this.#knowsIndexes = knowsIndexes;
     this.#file = file;
-    this.#progress = progress;
+    this.#account = account;
   }
 
   async *records(pass: Pass): AsyncGenerator<ReadRecord> {
@@ -66,7 +66,7 @@ export class RdbRecords implements RecordSource {
             pages = this.#takes(event, pass) ? new KeyPages(event, tail) : null;
             if (pages !== null && pass.isLast && tail?.head.idempotence?.lacksMessages) {
               const lack = { key: event.name, type: event.type, reason: LONG_MESSAGES };
-              listKey(this.#progress, lack, event.database);
+              listKey(this.#account, lack, event.database);
             }
           } else if (event.kind === 'library' || event.kind === 'module') this.#note(event, pass);
           else if (pages !== null && event.kind !== 'selected') {
@@ -81,7 +81,7 @@ export class RdbRecords implements RecordSource {
             else pages.add(event);
           }
         }
-        this.#progress.show(pass.label, position, this.#file.size, sizeText);
+        this.#account.progress.show(pass.label, position, this.#file.size, sizeText);
       }
     } finally {
       await tails.return();
@@ -114,7 +114,7 @@ export class RdbRecords implements RecordSource {
     const tooLong = `${isOneValue(type) ? 'value' : type === 'stream' ? 'entry' : 'element'} over 8 MiB`;
     const reason = part === null ? tooLong : whyTooLarge(key, part);
     const altered = reason === null && pass.isLast ? whyAltered(part!) : null;
-    if (altered !== null) listKey(this.#progress, { key, type, reason: altered }, db);
+    if (altered !== null) listKey(this.#account, { key, type, reason: altered }, db);
     if (reason === null) return { db, key, part: part!, expiresAt, end, line };
     this.#skip(pages.start, reason, pass);
     return { db, key, part: NOTHING, expiresAt: null, end: 'gone', line };
@@ -127,7 +127,7 @@ export class RdbRecords implements RecordSource {
       if (isSearch && this.#knowsIndexes) return;
       const reason = isSearch ? UNREAD_INDEXES : 'data outside its keys';
       if (this.#modules.has(event.name)) return;
-      const isOfIndexes = isSearch && !accountOf(this.#progress).allows('module data');
+      const isOfIndexes = isSearch && !this.#account.allows('module data');
       this.#list(isOfIndexes ? SEARCH_DECLARATIONS : 'module data', event.name, 'module', reason);
       this.#modules.add(event.name);
       this.skippedOfModules++;
@@ -142,12 +142,12 @@ export class RdbRecords implements RecordSource {
     const key = name.length > KEY_BYTES_MAX ? name.subarray(0, NAME_BYTES_SHOWN) : name;
     if (isModuleType(type)) this.skippedOfModules++;
     this.skipped++;
-    listKey(this.#progress, { key, type, reason }, database);
+    listKey(this.#account, { key, type, reason }, database);
   }
 
   #list(part: SourcePart, ...cells: string[]): void {
     this.skipped++;
-    listGap(this.#progress, part, ...cells);
+    listGap(this.#account, part, ...cells);
   }
 }
 

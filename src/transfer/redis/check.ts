@@ -18,9 +18,9 @@ import { COMMANDS } from '../../core/protocol/resp/table.ts';
 import { dataGroupCount, keyRing, type Ring } from '../../core/router/ring.ts';
 import { parseSetting, type Setting } from '../../core/setting-table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
-import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { countText, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import { EVICTS_AT_QUOTA, limitsForRedis, SETTINGS_OF_REDIS } from '../carried-settings.ts';
 import { TransferFailure } from '../failure.ts';
 import { isModuleType, SKIP_ADVICE } from '../follow/module-data.ts';
@@ -53,7 +53,7 @@ export class RedisCheck {
   /** Keys, modules and commands that would not work after a move. */
   obstacles = 0;
   readonly #origin: RedisOrigin;
-  readonly #progress: Progress;
+  readonly #account: Account;
   readonly #types = new Map<string, { keys: number; bytes: number }>();
   /** The report's lines, by topic. The masters of a Redis Cluster mostly say the same. */
   readonly #lines = new Map<string, Set<string>>();
@@ -69,12 +69,12 @@ export class RedisCheck {
   /** What the keys would count in each group of the target. */
   readonly #groupBytes: number[];
 
-  constructor(origin: RedisOrigin, target: KnownQuota, progress: Progress) {
+  constructor(origin: RedisOrigin, target: KnownQuota, account: Account) {
     this.#target = target;
     this.#ring = stateOf(target)?.ring ?? keyRing(1);
     this.#groupBytes = Array.from({ length: this.#ring.groups }, () => 0);
     this.#origin = origin;
-    this.#progress = progress;
+    this.#account = account;
   }
 
   async run(): Promise<void> {
@@ -98,7 +98,8 @@ export class RedisCheck {
     this.#summarize();
     this.#checkTarget();
     for (const [topic, lines] of this.#lines) {
-      for (const line of lines) this.#progress.print(`${topic.padEnd(10)}${escapeControls(line)}`);
+      for (const line of lines)
+        this.#account.progress.print(`${topic.padEnd(10)}${escapeControls(line)}`);
     }
   }
 
@@ -110,7 +111,7 @@ export class RedisCheck {
   }
 
   #countObstacle(gap: SourcePart | true): void {
-    const account = accountOf(this.#progress);
+    const account = this.#account;
     if (gap !== true) account.miss({ part: gap, text: null });
     if (gap === true || !account.allows(gap)) this.obstacles++;
   }
@@ -275,7 +276,7 @@ export class RedisCheck {
         if (expiry !== null && expiry !== 'gone') this.#expiring++;
       }
       done += batch.items.length + batch.large.length + batch.skipped.length;
-      this.#progress.show(`reading database ${database}`, done, total);
+      this.#account.progress.show(`reading database ${database}`, done, total);
     }
   }
 
@@ -306,7 +307,7 @@ export class RedisCheck {
     // Any number of keys may stay behind, so their lines are printed at once and not kept.
     for (const { key, type, reason } of left) {
       const place = database === 0 ? '' : ` in database ${database}`;
-      this.#progress.print(
+      this.#account.progress.print(
         `${'stays'.padEnd(10)}the ${typeName(type)} ${printable(key.subarray(0, 256))}${place}: ${reason}`,
       );
       this.#countObstacle(partOfType(type));

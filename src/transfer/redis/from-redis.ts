@@ -1,9 +1,9 @@
 /** Copies the keys of one running Redis into a cluster. */
 
 import { encodeUtf8 } from '../../base/text.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
+import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import { listKey } from '../listed-gaps.ts';
 import { KeyChanged } from '../pages.ts';
 import { hasExpiringFields, type Part, whyAltered, whyTooLarge } from '../parts.ts';
@@ -39,7 +39,7 @@ export class RedisImport {
   readonly #source: Source;
   readonly #target: Target;
   readonly #tally: Tally;
-  readonly #progress: Progress;
+  readonly #account: Account;
   readonly #reader: KeyReader;
   /** Redis' database that is being copied, or 0 during the first one. */
   #database = 0;
@@ -49,31 +49,32 @@ export class RedisImport {
   #fieldShiftMs: number | null = null;
 
   /** The source and the target must already be open. */
-  constructor(source: Source, target: Target, tally: Tally, progress: Progress) {
+  constructor(source: Source, target: Target, tally: Tally, account: Account) {
     this.#source = source;
     this.#target = target;
     this.#tally = tally;
-    this.#progress = progress;
+    this.#account = account;
     this.#reader = source.reader(
-      { note: (text) => accountOf(progress).miss({ part: 'keys', text, count: null }) },
+      { note: (text) => account.miss({ part: 'keys', text, count: null }) },
       (key, what) =>
-        listKey(progress, { key, type: 'stream', reason: `lacks ${what}` }, this.#database),
+        listKey(account, { key, type: 'stream', reason: `lacks ${what}` }, this.#database),
     );
   }
 
   async run({ copies }: Plan, pattern: string): Promise<void> {
     this.#target.clocksAgree = false;
     for (const [at, { index, keys, target }] of copies.entries()) {
-      if (copies.length > 1) this.#progress.say(`database ${index}: ${countText(keys, 'key')}`);
+      if (copies.length > 1)
+        this.#account.progress.say(`database ${index}: ${countText(keys, 'key')}`);
       await this.#source.select(index);
       this.#target.connection.database = target;
       this.#database = at === 0 ? 0 : index;
       const shortfall = await findShortfall(
-        () => this.#reader.count(encodeUtf8(pattern), this.#progress),
+        () => this.#reader.count(encodeUtf8(pattern), this.#account.progress),
         () => this.#copyDatabase(pattern),
       );
-      reportShortfall(shortfall, placeOf(this.#source, index), this.#progress);
-      accountOf(this.#progress).bring('databases', placeOf(this.#source, index));
+      reportShortfall(shortfall, placeOf(this.#source, index), this.#account);
+      this.#account.bring('databases', placeOf(this.#source, index));
     }
   }
 
@@ -84,7 +85,7 @@ export class RedisImport {
       await this.#copySmall(await this.#adapted(items));
       for (const each of skipped) this.#skip(each);
       for (const each of large) await this.#copyLarge(each);
-      this.#progress.show(this.#counts, 0, 0);
+      this.#account.progress.show(this.#counts, 0, 0);
     }
     return this.#tally.copied + this.#tally.skipped - before;
   }
@@ -128,7 +129,8 @@ export class RedisImport {
   }
 
   #noteClocks(ahead: number): void {
-    if (ahead !== 0 && !this.#hasNotedClocks) this.#progress.say(`note: ${differenceText(ahead)}`);
+    if (ahead !== 0 && !this.#hasNotedClocks)
+      this.#account.progress.say(`note: ${differenceText(ahead)}`);
     this.#hasNotedClocks ||= ahead !== 0;
   }
 
@@ -148,7 +150,7 @@ export class RedisImport {
       await this.#noteWritten(key, expiry, earliestEnd(null, parts[0]!));
       const reason = whyAltered(parts[0]!);
       if (reason !== null)
-        listKey(this.#progress, { key, type: parts[0]!.type, reason }, this.#database);
+        listKey(this.#account, { key, type: parts[0]!.type, reason }, this.#database);
     }
   }
 
@@ -168,7 +170,7 @@ export class RedisImport {
         if (part.type === 'stream') count += part.entries.length;
         else if ('elements' in part)
           count += part.elements.length / (type === 'hash' || type === 'zset' ? 2 : 1);
-        this.#progress.show(`${this.#counts}; ${name}: ${count} of ${length}`, 0, 0);
+        this.#account.progress.show(`${this.#counts}; ${name}: ${count} of ${length}`, 0, 0);
       }
     } catch (error) {
       if (!(error instanceof KeyChanged)) throw error;
@@ -206,6 +208,6 @@ export class RedisImport {
 
   #skip(skipped: Skipped): void {
     this.#tally.skipped++;
-    listKey(this.#progress, skipped, this.#database);
+    listKey(this.#account, skipped, this.#database);
   }
 }

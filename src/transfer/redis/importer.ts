@@ -18,9 +18,9 @@ import {
 } from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
-import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { countText, sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import { demandWhole, isPassing, notesOn, TransferFailure, unlessPassing } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
 import { CommandStream, type Filter, isFlush } from '../follow/command-stream.ts';
@@ -74,10 +74,10 @@ export interface Following {
 }
 
 /** Follows Redis until the cut-over. It outlasts outages of either side, once it has begun. */
-export async function followRedis(following: Following, progress: Progress) {
+export async function followRedis(following: Following, account: Account) {
   const { origin, fence, isForced, logins } = following;
-  await checkSource(origin, fence, progress);
-  await demandMovable(origin, fence, progress, 'Nothing was copied.');
+  await checkSource(origin, fence, account.progress);
+  await demandMovable(origin, fence, account, 'Nothing was copied.');
   const feed: Feed = {
     origin,
     retryMs: RETRY_MS,
@@ -86,14 +86,14 @@ export async function followRedis(following: Following, progress: Progress) {
       const masters = await origin.settledMasters();
       const forcing = { isForced: isForced && isFirst, followsFlushes: isForced };
       const terms = { masters, signal, needsSnapshot, ...forcing };
-      return (sink) => new RedisAttempt(origin, sink, progress, terms);
+      return (sink) => new RedisAttempt(origin, sink, account, terms);
     },
     setbackOf(error) {
       if (!(error instanceof StartOver)) return null;
       return error.needsSnapshot ? 'gap' : 'outage';
     },
   };
-  await follow(feed, fence, progress, logins);
+  await follow(feed, fence, account.progress, logins);
 }
 
 interface Terms extends Omit<Occasion, 'isFirst'>, Pick<Following, 'isForced'> {
@@ -106,7 +106,7 @@ class RedisAttempt implements Attempt {
   readonly comparer: KeyComparer;
   readonly #origin: RedisOrigin;
   readonly #sink: CommandSink;
-  readonly #progress: Progress;
+  readonly #account: Account;
   readonly #note: ReturnType<typeof notesOn>;
   readonly #terms: Terms;
   /** The link to each master, by the name of its source. */
@@ -114,14 +114,14 @@ class RedisAttempt implements Attempt {
   readonly #files: FileHandle[] = [];
   readonly #masters: readonly Master[];
 
-  constructor(origin: RedisOrigin, sink: CommandSink, progress: Progress, terms: Terms) {
+  constructor(origin: RedisOrigin, sink: CommandSink, account: Account, terms: Terms) {
     this.#terms = terms;
     this.#masters = terms.masters;
     this.#origin = origin;
     this.#sink = sink;
-    this.#progress = progress;
-    this.#note = notesOn(progress);
-    this.comparer = new KeyComparer(origin, sink, progress, terms.signal);
+    this.#account = account;
+    this.#note = notesOn(account.progress);
+    this.comparer = new KeyComparer(origin, sink, account.progress, terms.signal);
     terms.signal.addEventListener('abort', () => this.close());
   }
 
@@ -134,7 +134,7 @@ class RedisAttempt implements Attempt {
     // Even an attempt to resume may make Redis take a snapshot.
     const indexes = await this.#readIndexes();
     const resumed = this.#terms.needsSnapshot ? null : await this.#resume();
-    if (resumed !== null) this.#progress.say('going on from the stored position');
+    if (resumed !== null) this.#account.progress.say('going on from the stored position');
     const starts = resumed ?? (await this.#copy(indexes));
     return this.#masters.map((master, at) => this.#stream(master, starts[at]!));
   }
@@ -151,7 +151,9 @@ class RedisAttempt implements Attempt {
         if (!isFull) continue;
         const remedy = 'If it has not restarted, raise its repl-backlog-size.';
         const server = `Redis at ${addressText(master.address)}`;
-        this.#progress.say(`note: ${server} cannot go on from the stored position. ${remedy}`);
+        this.#account.progress.say(
+          `note: ${server} cannot go on from the stored position. ${remedy}`,
+        );
         return null;
       }
     }
@@ -188,22 +190,21 @@ class RedisAttempt implements Attempt {
     const { declarations } = now;
     if (commandsBetween(before.declarations, declarations).length > 0)
       throw new StartOver('a search index has changed during the snapshot.', true);
-    if (!accountOf(this.#progress).allows(SEARCH_DECLARATIONS))
-      reportIndexGaps(now, this.#progress);
-    demandWhole(this.#progress);
+    if (!this.#account.allows(SEARCH_DECLARATIONS)) reportIndexGaps(now, this.#account);
+    demandWhole(this.#account);
     const { ring } = this.#sink.fence;
     return declarations.map((it) => [groupFor(ring, it), bytesOfWords(it)] as const);
   }
 
   async #copy(indexesBefore: RedisIndexes): Promise<Mark[]> {
-    const progress = this.#progress;
-    progress.say(`asking for a snapshot of ${countText(this.#masters.length, 'master')}`);
+    const account = this.#account;
+    account.progress.say(`asking for a snapshot of ${countText(this.#masters.length, 'master')}`);
     const receive = async (master: Master) => {
       const known = this.#links.get(master.source);
       const link = known?.isFull ? known : await this.#dial(master, null);
       const handle = await link.snapshot((bytes, total) => {
         const label = `receiving the snapshot${total === 0 ? `: ${sizeText(bytes)}` : ''}`;
-        progress.show(label, bytes, total, sizeText);
+        account.progress.show(label, bytes, total, sizeText);
       });
       this.#files.push(handle);
       if (this.#terms.signal.aborted) this.close();
@@ -220,7 +221,7 @@ class RedisAttempt implements Attempt {
     if (this.#masters[0]!.isInCluster) this.#demandSame(await this.#origin.tips());
     const indexes = await this.#indexesOfSnapshot(indexesBefore);
     await this.#empty(snapshots.map(({ mark }) => mark.history));
-    const knowsIndexes = indexes.length > 0 || accountOf(progress).allows(SEARCH_DECLARATIONS);
+    const knowsIndexes = indexes.length > 0 || account.allows(SEARCH_DECLARATIONS);
     let keys = 0;
     for (const [at, { handle, mark }] of snapshots.entries()) {
       const file = await RdbFile.of(handle);
@@ -228,16 +229,16 @@ class RedisAttempt implements Attempt {
       mark.database = await file.selectedDatabase().catch(throwFault);
       const { skipsModuleData } = this.#origin;
       const parts = { withLibraries: at === 0, knowsIndexes, skipsModuleData };
-      keys += await loadSnapshot(this.#sink, file, progress, parts).catch(throwFault);
+      keys += await loadSnapshot(this.#sink, file, account, parts).catch(throwFault);
       await handle.close();
     }
     // An index would count each key's work against the limit of its request, so the keys come first.
     for (const [group, words] of indexes) this.#sink.write(group, words, 0);
     await this.#sink.drain();
     await demandKeys(this.#sink.fence, keys);
-    for (const name of await this.#sink.fence.awaitIndexes(progress))
-      progress.say(`warning: a cut-over would be refused: ${stalledText(name, printable)}`);
-    progress.say(`copied ${countText(keys, 'key')}; following the changes`);
+    for (const name of await this.#sink.fence.awaitIndexes(account.progress))
+      account.progress.say(`warning: a cut-over would be refused: ${stalledText(name, printable)}`);
+    account.progress.say(`copied ${countText(keys, 'key')}; following the changes`);
     return snapshots.map(({ mark }) => mark);
   }
 
@@ -251,7 +252,7 @@ class RedisAttempt implements Attempt {
         for await (const chunk of link.commands()) await stream.feed(chunk, beforeFlush);
       } catch (error) {
         if (!(error instanceof LinkLost) || this.#terms.signal.aborted) throwFault(error);
-        this.#progress.say(`note: ${(error as Error).message} Trying again.`);
+        this.#account.progress.say(`note: ${(error as Error).message} Trying again.`);
       }
       mark = stream.mark;
       master = await this.#redial(mark);
@@ -288,7 +289,7 @@ class RedisAttempt implements Attempt {
         this.#demandSame(masters);
         const master = masters.find(({ source }) => source === mark.source)!;
         if ((await this.#dial(master, mark)).isFull) throw new StartOver('Redis cannot go on.');
-        this.#progress.say(`going on with Redis at ${addressText(master.address)}`);
+        this.#account.progress.say(`going on with Redis at ${addressText(master.address)}`);
         return master;
       } catch (error) {
         if (!isPassing(error) || this.#terms.signal.aborted) throw error;
@@ -303,7 +304,7 @@ class RedisAttempt implements Attempt {
     if (this.#origin.isReplica) {
       const role = feeder === address ? 'master' : 'replica';
       const why = feeder === address ? ', because the URL names no replica in sync with it' : '';
-      this.#progress.say(`replicating from the ${role} at ${addressText(feeder)}${why}`);
+      this.#account.progress.say(`replicating from the ${role} at ${addressText(feeder)}${why}`);
     }
     this.#links.set(source, link);
     if (this.#terms.signal.aborted) link.close();

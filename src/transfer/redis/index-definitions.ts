@@ -8,9 +8,8 @@ import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Declaration, declarationsIn } from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
-import type { Progress } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import type { Send } from '../search-indexes.ts';
 import { infoIn } from './survey.ts';
 
@@ -150,9 +149,8 @@ export async function indexBytesOf(send: Send, declaration: Declaration): Promis
   return numberAt('num_docs') * documentBytes + numberAt('num_records') * INDEX_BYTES.RECORD;
 }
 
-export function reportIndexGaps({ gaps }: RedisIndexes, progress: Progress): void {
-  for (const text of gaps)
-    accountOf(progress).miss({ part: SEARCH_DECLARATIONS, text, count: null });
+export function reportIndexGaps({ gaps }: RedisIndexes, account: Account): void {
+  for (const text of gaps) account.miss({ part: SEARCH_DECLARATIONS, text, count: null });
 }
 
 const errorIn = (reply: RespReply): string =>

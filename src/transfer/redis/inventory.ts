@@ -1,8 +1,7 @@
 /** What a plain import finds in a running Redis before it copies: masters, databases and search indexes. */
 import type { Address } from '../../client/address.ts';
 import type { Declaration } from '../../core/features/search/declarations.ts';
-import type { Progress } from '../../terminal/progress.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import { sendingTo } from '../search-indexes.ts';
 import { type Plan, planOf, type Wish } from './databases.ts';
@@ -19,18 +18,18 @@ export class Inventory {
   #masters: readonly Master[] | null = null;
   readonly #opened: Source[] = [];
   readonly #origin: RedisOrigin;
-  readonly #progress: Progress;
+  readonly #account: Account;
 
-  constructor(origin: RedisOrigin, progress: Progress) {
+  constructor(origin: RedisOrigin, account: Account) {
     this.#origin = origin;
-    this.#progress = progress;
+    this.#account = account;
   }
 
   /** `entry` is the server in the URL. With a pattern, the source is only the keys that match. */
   async take(entry: Address, wish: Wish, pattern: string): Promise<void> {
-    const account = accountOf(this.#progress);
+    const account = this.#account;
     const own = await this.#open(entry);
-    for (const note of own.survey.notes) this.#progress.say(`note: ${note}`);
+    for (const note of own.survey.notes) this.#account.progress.say(`note: ${note}`);
     if (own.survey.isInCluster === null)
       this.#miss(
         `${own.source.name} may be one node of a Redis Cluster. It refused INFO and HELLO`,
@@ -48,7 +47,7 @@ export class Inventory {
     await own.source.select(wish.source ?? 0);
     const indexes = await indexesOfRedis(sendingTo(own.source));
     if ((wish.source ?? 0) !== 0 && !indexes.areOfDatabase) return;
-    reportIndexGaps(indexes, this.#progress);
+    reportIndexGaps(indexes, this.#account);
     this.declarations = indexes.declarations;
   }
 
@@ -80,6 +79,6 @@ export class Inventory {
   }
 
   #miss(text: string): void {
-    accountOf(this.#progress).miss({ part: 'masters', text, count: null });
+    this.#account.miss({ part: 'masters', text, count: null });
   }
 }

@@ -1,5 +1,7 @@
 /** What a move asks of a live Redis before it changes the cluster. */
+
 import type { Progress } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { demandWhole } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import { groupFor } from '../follow/search-commands.ts';
@@ -37,12 +39,12 @@ export async function checkSource(
 export async function demandMovable(
   origin: RedisOrigin,
   fence: Fence,
-  progress: Progress,
+  account: Account,
   effect: string,
 ): Promise<void> {
   const [master] = await origin.settledMasters();
   const indexes = await origin.using(master!.address, (redis) => indexesOfRedis(sendingTo(redis)));
   for (const words of indexes.declarations) groupFor(fence.ring, words);
-  reportIndexGaps(indexes, progress);
-  demandWhole(progress, effect);
+  reportIndexGaps(indexes, account);
+  demandWhole(account, effect);
 }

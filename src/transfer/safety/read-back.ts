@@ -1,7 +1,9 @@
 /** Reads an export as an import would, before the file gets its name and replaces an older one. */
+
 import type { FileHandle } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import type { Account } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import { type Format, textRecords } from '../files/from-file.ts';
 import { FileFault } from '../files/records.ts';
@@ -14,12 +16,12 @@ const LABEL = 'checking the file';
 export async function demandKeysInFile(
   handle: FileHandle,
   { format, keys }: { readonly format: Format | 'rdb'; readonly keys: number },
-  progress: Progress,
+  account: Account,
 ): Promise<void> {
   try {
     const found = await (format === 'rdb'
-      ? keysInRdb(handle, progress)
-      : keysInText(handle, format, progress));
+      ? keysInRdb(handle, account.progress)
+      : keysInText(handle, format, account));
     if (found !== keys) throw new FileFault(`it has ${countText(found, 'key')}, not ${keys}`);
   } catch (error) {
     if (!(error instanceof FileFault)) throw error;
@@ -28,8 +30,8 @@ export async function demandKeysInFile(
   }
 }
 
-async function keysInText(handle: FileHandle, format: Format, progress: Progress) {
-  const file = textRecords(await TextFile.of(handle, 'utf-8'), format, progress);
+async function keysInText(handle: FileHandle, format: Format, account: Account) {
+  const file = textRecords(await TextFile.of(handle, 'utf-8'), format, account);
   const pass = { label: LABEL, note: () => {}, wants: null, isLast: true };
   let keys = 0;
   for await (const { end } of file.records(pass)) if (end === 'last') keys++;

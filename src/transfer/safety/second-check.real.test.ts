@@ -14,7 +14,6 @@ import * as restoring from '../../cli/restore.ts';
 import { runCaptured } from '../../cli/testing/captured.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
-import { accountOf } from '../account.ts';
 import { ClusterConnection } from '../connection.ts';
 import { withOutput } from '../files/output-file.ts';
 import { CommandSink } from '../follow/sink.ts';
@@ -50,7 +49,7 @@ test('no import or restore is silent about a cluster that evicts its keys', asyn
     await target.run('FLUSHALL');
   }
   const progress = new Transcript();
-  await target.restore(plan, { progress });
+  await target.restore(plan, { account: progress.account });
   expect(progress.lines.join()).toContain('note: the cluster evicts keys');
 });
 
@@ -62,14 +61,14 @@ test('neither a key that a client has removed nor a missing TMPDIR fails an impo
     vi.unstubAllEnvs();
   });
   await written.add(0, Buffer.from('consumed'), null);
-  await written.demandPresent(connection, progress);
+  await written.demandPresent(connection, progress.account);
   await node.run(EVICTING);
-  await written.demandPresent(connection, progress);
+  await written.demandPresent(connection, progress.account);
   vi.stubEnv('TMPDIR', join(node.directory, 'missing'));
   for (const [, key] of SETS) await written.add(0, Buffer.from(key!), null);
-  await written.demandPresent(connection, progress);
+  await written.demandPresent(connection, progress.account);
   expect(progress.lines.join()).toMatch(/(clients have removed.*){2}/);
-  expect(accountOf(progress).verdict()).toBeNull();
+  expect(progress.account.verdict()).toBeNull();
 });
 
 test.each(['jsonl', 'csv'])(
@@ -90,10 +89,12 @@ test('a cut-over refuses a target whose fullest group would evict, until its adv
   await source.run('EVICTION SET maxmemory-policy allkeys-lru');
   await target.run(EVICTING);
   await follow();
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/set maxmemory 3MiB/);
+  await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
+    /set maxmemory 3MiB/,
+  );
   await source.run('SET open 1');
   await target.run(`EVICTION SET maxmemory ${3 << 20}`);
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await cutOverFrom(sides, progress.account, TIMEOUT_MS);
   expect(await target.run('DBSIZE')).toBe(2);
 });
 
@@ -123,7 +124,7 @@ test.each([
   const writing = withOutput(
     path,
     (write) => write(text),
-    (file) => demandKeysInFile(file, { format, keys: 2 }, new Transcript()),
+    (file) => demandKeysInFile(file, { format, keys: 2 }, new Transcript().account),
   );
   await expect(writing).rejects.toThrow(message);
   expect(readFileSync(path, 'utf8')).toBe('older');

@@ -2,7 +2,7 @@
 import { EXIT } from '../../base/exit.ts';
 import { ETCD } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import type { Followed } from '../follow/origin.ts';
@@ -79,9 +79,9 @@ export async function demandKeys(target: Fence, keys: number): Promise<void> {
 }
 
 /** Reports what a scan has missed at `place` as a gap. */
-export function reportShortfall(found: Shortfall | null, place: string, progress: Progress): void {
+export function reportShortfall(found: Shortfall | null, place: string, account: Account): void {
   if (found === null) return;
   const cause = `${place} counts ${countText(found.keys, 'key')} more than were read`;
   const text = `${cause}; stop the writers, and repeat the command`;
-  accountOf(progress).miss({ part: 'keys', text, count: found.isCertain ? found.keys : null });
+  account.miss({ part: 'keys', text, count: found.isCertain ? found.keys : null });
 }

@@ -8,9 +8,9 @@
 import type { FileHandle } from 'node:fs/promises';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
+import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { accountOf } from '../account.ts';
+import type { Account } from '../account.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { openScratchFile } from '../files/scratch-file.ts';
 import { hasExpiringFields, type Part } from '../parts.ts';
@@ -80,14 +80,14 @@ export class WrittenKeys {
   }
 
   /** Reports a gap for the keys that are gone or cannot be checked, unless the cluster has evicted none. */
-  async demandPresent(cluster: ClusterConnection, progress: Progress): Promise<void> {
+  async demandPresent(cluster: ClusterConnection, account: Account): Promise<void> {
     const report = async (cause: string, count: number | null): Promise<void> => {
       const remedy = 'Unless a client has removed them, raise maxmemory and repeat the command.';
       if (await mayHaveEvicted(cluster)) {
         const text = `${cause}. It may have evicted keys. ${remedy}`;
-        accountOf(progress).miss({ part: 'keys', text, count });
+        account.miss({ part: 'keys', text, count });
       } else if (count !== null)
-        progress.say(`note: ${cause}. It has evicted none, so clients have removed them`);
+        account.progress.say(`note: ${cause}. It has evicted none, so clients have removed them`);
     };
     if (this.#fault !== null)
       return await report(`could not check the cluster without a file: ${this.#fault}`, null);
@@ -105,7 +105,7 @@ export class WrittenKeys {
         }
       }
       asked += page.length;
-      progress.show('checking the written keys', asked, this.#count);
+      account.progress.show('checking the written keys', asked, this.#count);
     }
     if (refused > 0)
       await report(`the cluster refused EXISTS for ${countText(refused, 'written key')}`, null);

@@ -1,4 +1,5 @@
 /** A backup of the node, loaded into stores of this process. They can then follow the node's log. */
+
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { chunksOf } from '../../../src/backup/archiving/archiver.ts';
@@ -16,6 +17,7 @@ import {
 import type { Source } from '../../../src/backup/source.ts';
 import { type Plan, planLatest } from '../../../src/backup/timeline.ts';
 import { Progress } from '../../../src/terminal/progress.ts';
+import { Account } from '../../../src/transfer/account.ts';
 import { demand } from '../harness/verdict.ts';
 import { PATIENCE_MS, type Subject } from './subject.ts';
 
@@ -29,7 +31,11 @@ export interface Copy {
 
 export async function takeCopy(subject: Subject, directory: string): Promise<Copy> {
   const place = new Folder(await mkdtemp(join(directory, 'backup-')));
-  const taking = { source: await subject.source(), progress: SILENT, patienceMs: PATIENCE_MS };
+  const taking = {
+    source: await subject.source(),
+    account: new Account(SILENT),
+    patienceMs: PATIENCE_MS,
+  };
   await takeFull({ place, name: 'full.apexkv', origin: 'create' }, taking);
   return loadCopy(planLatest((await findArchives({ place, file: null }))[0]!));
 }

@@ -20,6 +20,7 @@ import type { Word } from '../../../src/core/protocol/resp/client.ts';
 import { quotaMaxAt, SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import { removeDirectory, temporaryDirectory } from '../../../src/runtime/testing/cluster.ts';
+import { Account } from '../../../src/transfer/account.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
 import { MIB } from '../heavy/data.ts';
 import { contentsOf, differenceOf } from './contents.ts';
@@ -250,7 +251,13 @@ class Run {
       skipsRefusedIndexes: restoredGroups > 1,
     };
     const client = subject.client(100);
-    const job = { plan, target: new Target(client), progress: SILENT, changeSettings, ...choices };
+    const job = {
+      plan,
+      target: new Target(client),
+      account: new Account(SILENT),
+      changeSettings,
+      ...choices,
+    };
     const { tooLong, incomplete } = (await restoreWhole(job).finally(() => client.close()))!;
     demand(tooLong === 0 || old.featureLevel < 5, 'a key above the limit was stored after level 4');
     demand(

@@ -27,6 +27,9 @@ const NODE_FOLDER = '^src/node/[^/]+/';
 /** The files beside the folders that every folder may import. */
 const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.ts$';
 
+/** Those of them that describe the node's state. The other three lie below all folders. */
+const NODE_STATE = '^src/node/(common|group|route)\\.ts$';
+
 /** The top folders of src. Each imports only those before it, even types. */
 const FOLDER_ORDER = [
   ...['base', 'core', 'ports', 'lua', 'stemmers', 'node', 'terminal', 'client', 'runtime'],
@@ -53,9 +56,12 @@ const COMMAND_READERS = coreFolders('protocol', 'switch-over');
 /** @param {string[]} names */
 const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
+/** The first folders of src/node. The types of NODE_STATE are made of their types. */
+const NODE_STATE_FOLDERS = ['charts', 'cluster', 'clients', 'group-state'];
 /** The folders of src/node. Each imports only those before it, even types. */
 export const NODE_ORDER = [
-  ...['charts', 'cluster', 'clients', 'metrics', 'raft-trace', 'requests', 'spreading'],
+  ...NODE_STATE_FOLDERS,
+  ...['metrics', 'raft-trace', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
   ...['entries', 'repair', 'script-effects', 'snapshots', 'values', 'replicas', 'membership'],
   'placement',
@@ -245,9 +251,21 @@ export default {
     ),
     mustNotImport(
       'node-shared-files-are-leaves',
-      'All folders import the shared files, so these import only types from the folders.',
-      { path: NODE_SHARED, pathNot: '^src/node/common\\.ts$' },
-      { path: NODE_FOLDER, dependencyTypesNot: ['type-only'] },
+      'config.ts, contract.ts and requester.ts lie below the rest of the node.',
+      { path: NODE_SHARED, pathNot: NODE_STATE },
+      { path: NODE, pathNot: '^src/node/(config|contract|requester)\\.ts$' },
+    ),
+    mustNotImport(
+      'node-state-imports-no-later-folder',
+      'common.ts, group.ts and route.ts import only NODE_STATE_FOLDERS. Move the type of the field into group-state.',
+      { path: NODE_STATE },
+      { path: NODE, pathNot: [NODE_SHARED, nodeFolders(...NODE_STATE_FOLDERS)] },
+    ),
+    mustNotImport(
+      'node-parts-know-no-whole',
+      'common.ts, group.ts and route.ts import these folders, so these must not import them.',
+      { path: nodeFolders(...NODE_STATE_FOLDERS), pathNot: [TEST, '/testing/'] },
+      { path: NODE_STATE },
     ),
     mustNotImport(
       'node-turn-is-the-top',

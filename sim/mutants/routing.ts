@@ -22,7 +22,7 @@ export const ROUTING_MUTANTS = mutantsOf('cluster', [
     note: 'a new leader forgets the results that a node without the log asks for',
     edits: [
       {
-        file: 'src/node/forwarding/kept-results.ts',
+        file: 'src/node/group-state/kept-results.ts',
         find: 'sender.runs.push({ sequence, row: origin.row, rows });',
         replace: '',
       },

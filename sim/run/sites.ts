@@ -7,8 +7,7 @@
 import { NOBODY, type NodeId } from '../../src/base/units.ts';
 import { type Revised, readRevised } from '../../src/core/roster/codec.ts';
 import { lineOf } from '../../src/core/roster/record.ts';
-import type { SavedRoster } from '../../src/node/cluster/roster.ts';
-import type { NodeConfig } from '../../src/node/config.ts';
+import type { NodeConfig, SavedRoster } from '../../src/node/config.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import type { NetPort } from '../../src/ports/net.ts';
 import { eventKind } from '../world/trace.ts';

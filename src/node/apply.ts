@@ -240,7 +240,8 @@ function endEntry(node: NodeState, applying: Applying): void {
   node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstWrite);
   if (ours !== null) answerOurs(node, ours, applying);
   applying.forwarded?.answer();
-  if (node.routes.length > 1) group.routing.kept.note(node, entry, firstWrite);
+  if (node.routes.length > 1)
+    group.routing.kept.note(entry, node.storeOut.writes, firstWrite, node.now);
   applying.endReports(node, group, entry, firstWrite);
   // A stream that began during the entry has nothing in it.
   if (group.routing.stream !== null) group.routing.stream.seenIndex = entryIndex(entry);

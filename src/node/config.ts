@@ -14,7 +14,6 @@ import { REQUEST_MEMORY } from '../core/settings.ts';
 import { SNAPSHOT_SIZES, type SnapshotSizes } from '../core/snapshots/state.ts';
 import type { Settings } from '../core/types.ts';
 import { WAL_SIZES, type WalSizes } from '../core/wal/state.ts';
-import type { SavedRoster } from './cluster/roster.ts';
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;
@@ -292,3 +291,11 @@ export const NODE_DEFAULTS = {
 
 /** The address of the connections that the HTTP server opens. It has checked their callers. */
 export const HTTP_ADDRESS = 'http:0';
+
+/** What a node keeps of its roster in a file, for its next start. */
+export interface SavedRoster {
+  /** The record of members, as core/roster/codec.ts writes it. */
+  readonly record: string;
+  /** The flags' addresses that a command has replaced. */
+  readonly overruled: readonly (readonly [NodeId, string])[];
+}

@@ -26,7 +26,6 @@ import type { NetEvent, NetPort } from '../ports/net.ts';
 import type { ReaderEvent, ReaderPort } from '../ports/reader.ts';
 import type { ScriptsPort } from '../ports/scripts.ts';
 import type { ValuesPort } from '../ports/values.ts';
-import type { OnRead } from './entries/state.ts';
 
 export type NodeEvent =
   | NetEvent
@@ -119,3 +118,6 @@ export interface StepObserver {
   /** The entry's results start at row `first` of the lane. */
   applied?(group: GroupId, entry: Uint8Array, lane: ResultLane, first: number): void;
 }
+
+/** Receives consecutive entries from the requested index on. None: the first could not be read. */
+export type OnRead = (entries: readonly Uint8Array[]) => void;

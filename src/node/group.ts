@@ -16,30 +16,23 @@ import {
 } from '../base/units.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import type { RaftOut, SafeRead } from '../core/raft/out.ts';
-import type { RaftState } from '../core/raft/state.ts';
-import type { SnapshotsState } from '../core/snapshots/state.ts';
-import { isSaving } from '../core/snapshots/state.ts';
+import type { LeaderState, RaftState } from '../core/raft/state.ts';
+import { isSaving, type SnapshotsState } from '../core/snapshots/state.ts';
 import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
-import type { Evictor } from './cache/state.ts';
-import type { GroupReads } from './entries/state.ts';
-import type { IndexQuestion, IndexRound } from './feeds/read-indexes.ts';
-import type { Retry } from './reads/expiring-reads.ts';
-import type { PendingDiscard } from './repair/discard-requests.ts';
-import type { Freshness } from './replication/freshness.ts';
-import type { HeldMessages } from './replication/held-messages.ts';
-import type { LogClock } from './replication/log-clock.ts';
-import type { Requester } from './requester.ts';
 import type {
   ReadBatchBuilder,
   ReadRows,
   RoutedRequest,
   Rows,
   WriteBatchBuilder,
-} from './requests/batch.ts';
+} from './group-state/batch.ts';
+import type { IndexQuestion, IndexRound } from './group-state/feed.ts';
+import type { HeldMessages } from './group-state/held-messages.ts';
+import type { Freshness, GroupEffects, GroupReads, LogClock } from './group-state/log-progress.ts';
+import type { GroupRoom } from './group-state/room.ts';
+import type { Requester } from './requester.ts';
 import type { Route, Routing } from './route.ts';
-import type { GroupEffects } from './script-effects/state.ts';
-import type { GroupRoom } from './storage/room-reports.ts';
 
 export interface Group {
   readonly id: GroupId;
@@ -57,13 +50,13 @@ export interface Group {
   damageOf: ((request: RoutedRequest) => Failure | null) | null;
   readonly logReads: GroupReads;
   readonly effects: GroupEffects;
-  /** Null while it is in `node.awake`. */
+  /** Null while the group is in `node.awake`. */
   sleep: Sleep | null;
   /** Null while the state is intact. */
   rebuild: Rebuild | null;
   drain: Drain | null;
-  /** Null unless it leads and evicts. */
-  evictor: Evictor | null;
+  /** As a leader, it has scanned all keys and found none to evict (cache/evictor.ts). */
+  hasNoVictim: boolean;
   readonly freshness: Freshness;
   readonly logClock: LogClock;
   readonly batch: TurnBatch;
@@ -71,7 +64,7 @@ export interface Group {
   readonly room: GroupRoom;
   readonly readRounds: ReadRounds;
   readonly route: Route;
-  /** The route's. */
+  /** The same object as `route.routing`. */
   readonly routing: Routing;
   readonly unsynced: Unsynced;
   readonly saving: Saving;
@@ -120,6 +113,13 @@ export interface SafeReads {
   readonly since: Millis;
   readonly arrival: Arrival;
   readonly reads: ReadRows;
+}
+
+/** Waiting reads that are being evaluated again. */
+export interface Retry {
+  readonly rounds: SafeReads[];
+  /** The entry that is about to be applied, or null. */
+  readonly next: Uint8Array | null;
 }
 
 /** A request that waits until a leader is known. */
@@ -189,7 +189,7 @@ export class ReadRounds {
   /** Waiting for log time to pass a deadline, oldest first, and their senders (expiring-reads.ts). */
   expiring: SafeReads[] = [];
   readonly delayed = new Set<Requester | 'peer'>();
-  /** Where in the log they were last evaluated, and those whose turn it is again. */
+  /** The applied index at which the expiring reads were last evaluated, and those being evaluated again. */
   triedAt = 0;
   retry: Retry | null = null;
   /** Stale reads. They run after the entries that were waiting for the store when they arrived. */
@@ -252,11 +252,11 @@ export class Saving {
   unpaidWork = 0;
   /** The WAL's written bytes when the last save began. */
   logBytesAtStart = 0;
-  /** Belongs to the running or last save. */
+  /** The pacing of the running save, or of the last one. */
   pace: Pace | null = null;
   /** Multiplies the slice size after abandoned attempts. */
   sliceFactor = 1;
-  /** Belongs to the running or last save. Null once that save is confirmed. */
+  /** The hash check of the running save, or of the last one. Null once that save is confirmed. */
   confirmation: Confirmation | null = null;
   /** The newest durable mark not yet passed to the snapshots machine. 0: none. */
   releasable = ZERO_INDEX;
@@ -279,6 +279,16 @@ interface Install {
   incoming: Incoming | null;
   /** The state up to this index came from another node. */
   lastIndex: LogIndex;
+}
+
+/** A member's request to be replaced by an empty store (repair/discard-requests.ts). */
+export interface PendingDiscard {
+  readonly from: Member;
+  /** Identifies the process run that sent the request. */
+  readonly nonce: number;
+  /** The leadership under which the request arrived, and the round that it waits for. */
+  readonly leading: LeaderState;
+  readonly round: number;
 }
 
 /** What a leader tracks to change members, and to replace lost or damaged stores. */

@@ -9,18 +9,18 @@ import type { Announcement } from '../core/placement/codec.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../core/types.ts';
 import type { CommonView } from './common.ts';
-import type { Feed, Journal } from './feeds/state.ts';
-import type { KeptResults } from './forwarding/kept-results.ts';
-import type { ForwardStream } from './forwarding/stream.ts';
 import type { Group, Parked } from './group.ts';
+import type { Feed, Journal } from './group-state/feed.ts';
+import type { ForwardStream } from './group-state/forward-stream.ts';
+import type { KeptResults } from './group-state/kept-results.ts';
 
 export interface Route {
   readonly id: GroupId;
   /** Any replica, even one that is still being filled or is about to be dropped. */
   replica: Group | null;
-  /** The newest word of a leader, which may be this node or dead. */
+  /** The newest announcement of a leader, which may be this node or dead. */
   heard: Heard | null;
-  /** It outlives the replica. */
+  /** The routing state is kept when the replica is dropped. */
   readonly routing: Routing;
 }
 
@@ -35,7 +35,7 @@ export interface Routing {
   stream: ForwardStream | null;
   /** The client address that the leader of a term advertised. */
   advertised: { readonly term: Term; readonly address: string } | null;
-  /** What the replica remembers for other nodes. */
+  /** The results of forwarded writes, which the replica keeps for nodes that lack its log. */
   readonly kept: KeptResults;
   readonly journal: Journal;
   readonly feed: Feed;
@@ -59,7 +59,10 @@ export function servingReplica({ id, replica, heard }: Route): Group | null {
 }
 
 /** The announcement of a leader that still seems to lead. */
-export function freshWord({ now, config }: CommonView, { heard, replica }: Route): Heard | null {
+export function freshAnnouncement(
+  { now, config }: CommonView,
+  { heard, replica }: Route,
+): Heard | null {
   if (heard === null || now > millis(heard.at + config.electionTimeoutMs)) return null;
   if (replica === null) return heard;
   const isDeposed = heard.leader.id === config.id && replica.raft.role !== 'leader';
@@ -69,7 +72,7 @@ export function freshWord({ now, config }: CommonView, { heard, replica }: Route
 /** The group's leader, which may be this node. Returns null if none is known. */
 export function leaderOf(node: CommonView, route: Route): Member | null {
   const raft = servingReplica(route)?.raft;
-  if (raft === undefined) return freshWord(node, route)?.leader ?? null;
+  if (raft === undefined) return freshAnnouncement(node, route)?.leader ?? null;
   return raft.role === 'leader' ? raft.config.self : raft.leaderMember;
 }
 

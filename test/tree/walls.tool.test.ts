@@ -155,7 +155,17 @@ const violations: readonly (readonly [string, string, string])[] = [
     'src/node/storage/whole.ts',
     "import type { it } from '../state.ts';",
   ],
-  ['node-shared-files-are-leaves', 'src/node/group.ts', "import './requests/replies.ts';"],
+  ['node-shared-files-are-leaves', 'src/node/config.ts', "import './clients/slots.ts';"],
+  [
+    'node-state-imports-no-later-folder',
+    'src/node/group.ts',
+    "import type { it } from './requests/replies.ts';",
+  ],
+  [
+    'node-parts-know-no-whole',
+    'src/node/group-state/feed.ts',
+    "import type { it } from '../common.ts';",
+  ],
   ['node-turn-is-the-top', 'src/node/storage/upwards.ts', "import '../turn.ts';"],
   ['node-clients-stand-alone', 'src/node/clients/state.ts', "import '../common.ts';"],
   ['node-replies-through-requesters', 'src/node/repair/client.ts', "import '../clients/slots.ts';"],

@@ -20,12 +20,9 @@ import { NEVER } from '../../../src/base/units.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { awaitsRepair } from '../../../src/node/apply.ts';
 import { holdsPatientRequests } from '../../../src/node/forwarding/patience.ts';
-import {
-  type ForwardStream,
-  isCrowded,
-  outlastsSilence,
-} from '../../../src/node/forwarding/stream.ts';
+import { isCrowded, outlastsSilence } from '../../../src/node/forwarding/stream.ts';
 import type { Group } from '../../../src/node/group.ts';
+import type { ForwardStream } from '../../../src/node/group-state/forward-stream.ts';
 import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import { mayProposeOwn } from '../../../src/node/proposals/own-entries.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';

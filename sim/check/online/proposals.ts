@@ -16,8 +16,10 @@ export const proposesVictims = (event: RaftEvent): boolean =>
   operationAt(event.bytes, ENTRY_HEADER_BYTES) === OPERATION.EVICT;
 
 /** Null: the leader is in the middle of an entry, a member is short of memory, or the groups together exceed `maxmemory`. */
-export function choiceOf(node: NodeState, { store, raft, evictor }: Group): Choice | null {
-  if (evictor === null || store.paused !== null) return null;
+export function choiceOf(node: NodeState, group: Group): Choice | null {
+  const { store, raft } = group;
+  const evictor = node.cache.evictors.get(group);
+  if (evictor === undefined || store.paused !== null) return null;
   if (node.space.memory.worstLevel !== MEMORY.AMPLE) return null;
   if (summedMaxmemory(node) > 0 && summedBytes(node) > summedMaxmemory(node)) return null;
   const { id, storeMemoryBytesMax } = node.config;

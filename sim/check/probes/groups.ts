@@ -19,8 +19,8 @@ import {
 import type { Settings } from '../../../src/core/types.ts';
 import { SCRIPTS } from '../../../src/core/types.ts';
 import { isAwaitingOutcomes } from '../../../src/node/forwarding/outcomes.ts';
-import type { ForwardStream } from '../../../src/node/forwarding/stream.ts';
 import type { Group } from '../../../src/node/group.ts';
+import type { ForwardStream } from '../../../src/node/group-state/forward-stream.ts';
 import { entriesOf } from '../online/whole-log.ts';
 import type { ProbeLedger } from './ledger.ts';
 

@@ -8,11 +8,11 @@ import { findGroup, wake } from '../common.ts';
 import type { AdminRequest } from '../contract.ts';
 import { readForArchive } from '../entries/reads.ts';
 import { type Group, isLeading } from '../group.ts';
+import { entryOf } from '../group-state/batch.ts';
 import { transferLeadership } from '../leadership/transfer.ts';
 import { beginStopping } from '../lifecycle/stopping.ts';
 import { checkLevel, levelSetBy } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { entryOf } from '../requests/batch.ts';
 import { pinSnapshot } from '../snapshots/snapshots.ts';
 import type { AdminView } from './view.ts';
 

@@ -33,7 +33,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import { hasSpaceFor } from '../storage/disk-space.ts';
 import { pauseBuilds } from '../storage/room.ts';
 import { cacheLimitBytes, pressedBytes } from './size.ts';
-import { Evictor, type InFlight } from './state.ts';
+import { type Cache, Evictor, type InFlight } from './state.ts';
 import type { CacheView } from './view.ts';
 
 const EXTRA_SHARE = 128;
@@ -60,7 +60,7 @@ export const visitsLeft = ({ config, cache }: CacheView): number =>
 
 /** Evicts to make space for `entry`. Call it just before `entry` is proposed, if the store evicts. */
 export function evictAhead(node: CacheView, group: Group, entry: Uint8Array): void {
-  const evictor = evictorOf(group);
+  const evictor = evictorOf(node, group);
   if (evictor === null) return;
   const { bytes, written } = foresee(node, group, evictor, entry);
   makeRoom(node, group, evictor, { bytes, entryBytes: entry.length });
@@ -81,7 +81,7 @@ function foresee({ summary }: CacheView, group: Group, evictor: Evictor, entry: 
 
 /** Evicts what exceeds the target. Call it after apply. Returns when to call it again. */
 export function evictExcess(node: CacheView, group: Group): number {
-  const evictor = evictorOf(group);
+  const evictor = evictorOf(node, group);
   if (evictor === null || evictor.sweep.chosen.size > CHOSEN_MAX) return Number.POSITIVE_INFINITY;
   evictor.wasRefused = false;
   makeRoom(node, group, evictor, { bytes: 0, entryBytes: 0 });
@@ -91,15 +91,15 @@ export function evictExcess(node: CacheView, group: Group): number {
 }
 
 /** Returns the leader's state of eviction, brought up to date, or null if this node may not evict now. */
-function evictorOf(group: Group): Evictor | null {
+function evictorOf({ cache }: CacheView, group: Group): Evictor | null {
   const { store, raft } = group;
   const { leading } = raft;
-  if (leading === null || evictionOf(store) === null) group.evictor = null;
-  if (leading === null || evictionOf(store) === null || leading.transfer !== null) return null;
-  if (group.evictor?.leading !== leading) {
-    group.evictor = new Evictor(leading, store);
-  }
-  const { evictor } = group;
+  const isEvicting = leading !== null && evictionOf(store) !== null;
+  const known = cache.evictors.get(group);
+  if (known !== undefined && (!isEvicting || known.leading !== leading)) dropEvictor(cache, group);
+  if (!isEvicting || leading.transfer !== null) return null;
+  const evictor = cache.evictors.get(group) ?? new Evictor(leading, store);
+  cache.evictors.set(group, evictor);
   const { inFlight } = evictor;
   // Raft may have refused the entry that was proposed last.
   if ((inFlight.at(-1)?.index ?? 0) > lastIndex(raft.log)) forget(evictor, inFlight.pop()!);
@@ -108,6 +108,10 @@ function evictorOf(group: Group): Evictor | null {
   }
   if (evictor.last !== null && evictor.last.index <= store.appliedIndex) evictor.last = null;
   return evictor;
+}
+
+export function dropEvictor(cache: Cache, group: Group): void {
+  if (cache.evictors.delete(group)) group.hasNoVictim = false;
 }
 
 function addInFlight(evictor: Evictor, entry: InFlight): void {
@@ -200,10 +204,11 @@ function endBackOff(evictor: Evictor): void {
 
 function choose(
   node: CacheView,
-  { store }: Group,
+  group: Group,
   { evictor, victims }: Choice,
   { wanted, urgent }: { readonly wanted: number; readonly urgent: number },
 ): void {
+  const { store } = group;
   const eviction = evictionOf(store)!;
   const { sweep } = evictor;
   const isBusy = wanted >= BUSY_BYTES_PER_MS * (node.now - evictor.choseAt + 1);
@@ -221,7 +226,7 @@ function choose(
       const id = sweep.ids[at]!;
       victims.ids.push(id);
       sweep.chosen.add(id);
-      evictor.hasNoVictim = false;
+      group.hasNoVictim = false;
       if (evictor.forecast.isWritten(id)) continue;
       victims.bytes += logicalBytesOf(record, store.settings!.featureLevel);
       if (record.isTyped && sweep.databases[at] === 0) victims.bytes += indexedBytes;
@@ -229,7 +234,7 @@ function choose(
   }
   if (!sweep.isBarren) return;
   const isFinal = sweep.chosen.size === 0;
-  evictor.hasNoVictim = isFinal;
+  group.hasNoVictim = isFinal;
   const until = node.now + (isFinal ? Math.floor(clientKeys(store) / KEYS_PER_BACK_OFF_MS) : 0);
   const { revision, appliedIndex: index } = store;
   evictor.backOff = { isFinal, until, revision, index, settings: store.settings! };

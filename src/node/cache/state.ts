@@ -13,12 +13,15 @@ import type { StoreState } from '../../core/engine/state.ts';
 import { Sweep } from '../../core/features/eviction/sweep.ts';
 import type { LeaderState } from '../../core/raft/state.ts';
 import type { Settings } from '../../core/types.ts';
+import type { Group } from '../group.ts';
 import { Forecast } from './forecast.ts';
 
 export class Cache {
   /** Whether any store counts uses. Only then does the turn run `serveCache`. */
   isOn = false;
   isReaderNoting = false;
+  /** The evictor of each group that this node leads and that evicts. */
+  readonly evictors = new WeakMap<Group, Evictor>();
   /** When the cache next needs a turn, and when all groups are visited next. */
   dueAt = Number.POSITIVE_INFINITY;
   visitAt = 0;
@@ -73,8 +76,6 @@ export class Evictor {
   /** When the leader last chose victims. */
   choseAt = 0;
   backOff: BackOff | null = null;
-  /** A whole round has found no victim, and none was found since. */
-  hasNoVictim = false;
   /** The size of the group that a lack of memory allows until the next step (size.ts). */
   pressure: { readonly bytes: number; readonly until: number } | null = null;
 

@@ -5,7 +5,7 @@ import { evictionOf, renewUses } from '../../core/features/eviction/eviction.ts'
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
-import { evictExcess, visitsLeft } from './evictor.ts';
+import { dropEvictor, evictExcess, visitsLeft } from './evictor.ts';
 import { shareReads } from './shared-reads.ts';
 import { sharedBytes } from './size.ts';
 import type { CacheView, HotKeysView } from './view.ts';
@@ -61,7 +61,7 @@ function visitGroups(node: CacheView): void {
   let isBusy = false;
   for (const group of groups) {
     const eviction = evictionOf(group.store);
-    if (eviction === null) group.evictor = null;
+    if (eviction === null) dropEvictor(cache, group);
     if (eviction === null || eviction.unsharedReads.length === 0) continue;
     shareReads(node, group, eviction.unsharedReads);
     isBusy = true;

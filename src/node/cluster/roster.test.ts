@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import { readRevised } from '../../core/roster/codec.ts';
-import { NODE_DEFAULTS } from '../config.ts';
-import { Roster, type SavedRoster } from './roster.ts';
+import { NODE_DEFAULTS, type SavedRoster } from '../config.ts';
+import { Roster } from './roster.ts';
 
 const [ONE, TWO] = [nodeId(1), nodeId(2)];
 

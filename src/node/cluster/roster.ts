@@ -7,6 +7,7 @@
  *    address since this node first had that flag.
  * 3. The host follows `version`: it dials `links`, and saves `saved()` for the next start.
  */
+
 import type { NodeId } from '../../base/units.ts';
 import { sameMember } from '../../core/members.ts';
 import { type Revised, readRevised, writeRevised } from '../../core/roster/codec.ts';
@@ -19,20 +20,13 @@ import {
   readAddress,
 } from '../../core/roster/record.ts';
 import type { Member } from '../../core/types.ts';
-import type { NodeConfig } from '../config.ts';
+import type { NodeConfig, SavedRoster } from '../config.ts';
 
 /**
  * Only a `member` serves clients. A `leaving` node has lost its vote, and drains. Another cluster
  * calls a `claimed` node as its member (callers.ts).
  */
 export type Standing = 'member' | 'joining' | 'leaving' | 'removed' | 'claimed';
-
-export interface SavedRoster {
-  /** The record of members, as core/roster/codec.ts writes it. */
-  readonly record: string;
-  /** The flags' addresses that a command has replaced. */
-  readonly overruled: readonly (readonly [NodeId, string])[];
-}
 
 type Flags = Pick<
   NodeConfig,

@@ -22,8 +22,8 @@ import { previousStamp } from '../../core/raft/time.ts';
 import { type Configuration, DATABASES } from '../../core/types.ts';
 import type { Permit, ReaderPort } from '../../ports/reader.ts';
 import type { ReaderGuard } from '../common.ts';
-import { Asker } from '../feeds/state.ts';
-import type { ForwardStream } from '../forwarding/stream.ts';
+import { Asker } from '../group-state/feed.ts';
+import type { ForwardStream } from '../group-state/forward-stream.ts';
 import { MandateState } from './mandate-state.ts';
 
 /** The reads up to `number`, which wait for a ticket. */

@@ -9,8 +9,8 @@
 import type { ReaderEvent } from '../../ports/reader.ts';
 import type { NodeConfig } from '../config.ts';
 import { askLeader, newRound } from '../feeds/barrier.ts';
-import type { Asker } from '../feeds/state.ts';
 import { type Group, isLeading } from '../group.ts';
+import type { Asker } from '../group-state/feed.ts';
 import { resolveReadRounds } from '../reads/leader-reads.ts';
 import type { DirectView } from './view.ts';
 

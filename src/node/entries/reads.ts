@@ -10,11 +10,10 @@ import { type LogIndex, millis } from '../../base/units.ts';
 import { isInLog, type LogSize } from '../../core/raft/log.ts';
 import type { ReadRequest, ReadResult } from '../../core/wal/reads.ts';
 import { failNode, findGroup, wake } from '../common.ts';
-import type { AdminRequest } from '../contract.ts';
+import type { AdminRequest, OnRead } from '../contract.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { OnRead } from './state.ts';
 import type { EntriesView } from './view.ts';
 
 /** `onRead` runs later, from `deliverReads`. */

@@ -19,11 +19,11 @@ import { FORWARD_TYPE, STREAMS_PER_BOOT } from '../../core/forward/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { CommonView } from '../common.ts';
 import { isLeading } from '../group.ts';
+import type { Asker } from '../group-state/feed.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import { reportedIndex } from './progress.ts';
-import { addQuestion, type Reply } from './read-indexes.ts';
-import type { Asker } from './state.ts';
+import { addQuestion } from './read-indexes.ts';
 import type { BarrierView, HistoryView } from './view.ts';
 
 /** No process has a higher nonce. */
@@ -104,9 +104,8 @@ export function askLeader(node: BarrierView, route: Route, asker: Asker, reads: 
     const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_QUESTION, group: route.id };
     node.peers!.send(leader, head, [encodeFields([nonce, term, round, known, reads])]);
   } else if (route.replica !== null) {
-    const question = { from: leader, nonce, term, round, known, reads, stream: null };
-    const reply: Reply = (_node, _group, _question, answer) => asker.take(answer);
-    addQuestion(node, route.replica, { ...question, reply });
+    const question = { from: leader, nonce, term, round, known, reads, stream: null, asker };
+    addQuestion(node, route.replica, question);
     if (reads === 0) node.feeds.hasWork = true;
   }
 }

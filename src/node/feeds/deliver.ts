@@ -1,6 +1,8 @@
 /** Hands a report from another node to this one's subscribers, history and waiters. */
+
+import { KIND, type Report } from '../group-state/feed.ts';
 import type { Route } from '../route.ts';
-import { KIND, type Report, readMessages } from './report.ts';
+import { readMessages } from './report.ts';
 import type { FeedsView } from './view.ts';
 
 /**

@@ -17,9 +17,10 @@ import { NOTIFICATIONS_RECORD } from '../../core/features/settings/notifications
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
+import { KIND } from '../group-state/feed.ts';
 import { noteKinds } from './deliver.ts';
 import { EntryMessages } from './entry-messages.ts';
-import { ALL_KINDS, encodeMessages, encodeResults, KIND, NOTHING } from './report.ts';
+import { ALL_KINDS, encodeMessages, encodeResults, NOTHING } from './report.ts';
 import type { FeedsView, HistoryView } from './view.ts';
 
 /** A journal keeps its reports for this many request timeouts, and longer if no entry follows. */

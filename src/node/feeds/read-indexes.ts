@@ -18,40 +18,13 @@ import { isConfirmedWith } from '../../core/raft/reads.ts';
 import type { Member } from '../../core/types.ts';
 import { wake } from '../common.ts';
 import { type Group, isLeading, isTied } from '../group.ts';
+import type { Answer, IndexQuestion } from '../group-state/feed.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { Answer } from './state.ts';
 import type { BarrierView, ReadIndexView } from './view.ts';
 
 const REFUSED = { index: 0, stamp: 0 };
-
-export type Reply = (
-  node: BarrierView,
-  group: Group,
-  question: IndexQuestion,
-  answer: Answer,
-) => void;
-
-export interface IndexQuestion {
-  readonly from: Member;
-  readonly nonce: number;
-  readonly term: number;
-  readonly round: number;
-  /** The commit index of the sender's replica. 0: it has none. */
-  readonly known: number;
-  /** The follower reads that wait, and the sender's forwarding stream if there are any. */
-  readonly reads: number;
-  stream: { readonly lastWrite: LogIndex } | null;
-  readonly reply: Reply;
-}
-
-/** The questions of one turn, which wait for Raft's read round `id`. */
-export interface IndexRound {
-  readonly id: number;
-  readonly stamp: number;
-  readonly questions: readonly IndexQuestion[];
-}
 
 export function receiveQuestion(node: ReadIndexView, group: Group, from: Member, body: Uint8Array) {
   const fields = new FieldReader(body);
@@ -63,7 +36,7 @@ export function receiveQuestion(node: ReadIndexView, group: Group, from: Member,
     known: fields.number(),
     reads: fields.number(),
     stream: null,
-    reply: sendAnswer,
+    asker: null,
   };
   if (!fields.isValid) node.counters.badFrames++;
   if (!fields.isValid || !isLeading(group) || group.raft.currentTerm !== question.term) return;
@@ -125,17 +98,17 @@ function answer(
   { index, stamp }: Pick<Answer, 'index' | 'stamp'>,
 ): void {
   const { id, store, routing } = group;
-  const { from, round, known, reads } = question;
+  const { from, nonce, term, round, known, reads, asker } = question;
   const { floors, latest } = node.feeds.history;
   const floor = (latest[id] ?? -1) >= 0 ? floors[id]! : store.revision;
   if (reads === 0 && index > 0) routing.journal.awaitedIndex = index;
   if (index > known) stepRaft(node, group, { kind: 'tell-commit', member: from });
-  question.reply(node, group, question, { round, index, stamp, floor });
-}
-
-const sendAnswer: Reply = (node, group, { from, nonce, term, reads }, answer) => {
-  const fields = [nonce, term, answer.round, answer.index, answer.stamp];
-  if (reads === 0) fields.push(answer.floor);
-  const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_ANSWER, group: group.id };
+  if (asker !== null) {
+    asker.take({ round, index, stamp, floor });
+    return;
+  }
+  const fields = [nonce, term, round, index, stamp];
+  if (reads === 0) fields.push(floor);
+  const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_ANSWER, group: id };
   node.peers!.send(from, head, [encodeFields(fields)]);
-};
+}

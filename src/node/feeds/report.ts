@@ -16,6 +16,7 @@ import { NOTIFICATIONS_LOST } from '../../core/engine/notifier.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION } from '../../core/types.ts';
+import { KIND, type Report } from '../group-state/feed.ts';
 
 export const FEED_TYPE = {
   WANT: 1,
@@ -37,30 +38,10 @@ export const ANSWER_FLAG = {
   START_OVER: 8,
 } as const;
 
-/** MESSAGES has the keyspace notifications too, and CHANGES the results of labelled writes. */
-export const KIND = { MESSAGES: 1, CHANGES: 2 } as const;
-export const KINDS = [KIND.MESSAGES, KIND.CHANGES] as const;
 export const ALL_KINDS = KIND.MESSAGES | KIND.CHANGES;
 
 const MESSAGE = { PLAIN: 0, SHARD: 1, ABOUT_KEY: 2, LOST: 3 } as const;
 export const NOTHING = new Uint8Array(0);
-
-/** It covers the entries after `previous`. Only the last of them has any of its `kinds`. */
-export interface Report {
-  readonly previous: number;
-  readonly index: number;
-  /** The store's revision at those two. */
-  readonly previousRevision: number;
-  readonly revision: number;
-  readonly kinds: number;
-  readonly messages: Uint8Array;
-  /** Records of the history. */
-  readonly changes: Uint8Array;
-  readonly results: Uint8Array;
-}
-
-export const contentBytes = ({ messages, changes, results }: Report): number =>
-  messages.length + changes.length + results.length;
 
 export function withKinds(report: Report, kinds: number): Report {
   const hasChanges = (kinds & KIND.CHANGES) !== 0;

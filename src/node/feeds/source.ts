@@ -3,20 +3,11 @@ import { encodeFields, FieldReader } from '../../core/body-fields.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
+import { contentBytes, type Pull, type Report } from '../group-state/feed.ts';
 import { ageOf } from '../replication/freshness.ts';
 import type { Route } from '../route.ts';
 import { send } from './pull.ts';
-import {
-  ALL_KINDS,
-  ANSWER_FLAG,
-  contentBytes,
-  FEED_TYPE,
-  NOTHING,
-  type Report,
-  reportPieces,
-  withKinds,
-} from './report.ts';
-import type { Pull } from './state.ts';
+import { ALL_KINDS, ANSWER_FLAG, FEED_TYPE, NOTHING, reportPieces, withKinds } from './report.ts';
 import type { FeedsView } from './view.ts';
 
 /** A PULL without news is answered after this many heartbeats. */

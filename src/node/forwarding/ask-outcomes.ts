@@ -1,5 +1,5 @@
 /**
- * Learns the outcome of forwarded writes from a later leader's kept results (kept-results.ts).
+ * Learns the outcome of forwarded writes from a later leader's kept results (group-state/kept-results.ts).
  * See docs/internals/protocol/peers.md#forwarding for the two messages.
  *
  * A leader answers only once it has applied an entry of a later term than the stream's. If its
@@ -11,9 +11,9 @@ import { FORWARD_TYPE, readReplyRow } from '../../core/forward/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
+import type { ForwardStream } from '../group-state/forward-stream.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import { deliverRow, newReplyRow } from './reply-rows.ts';
-import type { ForwardStream } from './stream.ts';
 import type { ForwardingView } from './view.ts';
 
 /** Every turn while requests wait for their outcome. */
@@ -63,7 +63,8 @@ function answersTo(group: Group, from: Member, question: Uint8Array): Uint8Array
   if (group.rebuild !== null || group.store.appliedTerm <= term) return answers;
   while (reader.hasMore) {
     const [sequence, afterIndex] = [reader.number(), reader.number()];
-    const fields: Field[] = [nonce, sequence, Number(kept.isCompleteAfter(group, afterIndex))];
+    const isComplete = kept.isCompleteAfter(afterIndex, group.store);
+    const fields: Field[] = [nonce, sequence, Number(isComplete)];
     for (const { row, rows } of kept.runsOf(from.id, nonce, sequence)) fields.push(row, rows);
     if (reader.isValid) answers.push(encodeFields(fields));
   }

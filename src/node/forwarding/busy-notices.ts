@@ -5,8 +5,8 @@
 import { BUSY_NONCE, type ForwardRequest } from '../../core/forward/codec.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
+import type { ForwardStream } from '../group-state/forward-stream.ts';
 import { sendProgress } from '../proposals/back-pressure.ts';
-import type { ForwardStream } from './stream.ts';
 import type { ForwardingView } from './view.ts';
 
 /** Call it when a node asks about an overdue batch. */

@@ -18,53 +18,21 @@ import { operationAt, sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import type { CommonView } from '../common.ts';
-import { wake } from '../common.ts';
+import { type CommonView, wake } from '../common.ts';
 import { askLeader, newRound } from '../feeds/barrier.ts';
-import { Asker } from '../feeds/state.ts';
 import { type Group, isTied } from '../group.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
+import type { FollowerReads, ForwardStream } from '../group-state/forward-stream.ts';
 import { levelOf, levelRefusal } from '../replication/feature-level.ts';
-import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import { type Route, servingReplica, termOf } from '../route.ts';
-import { addToStream, closeBatch, type ForwardStream, noteSlot } from './stream.ts';
+import { addToStream, closeBatch, noteSlot } from './stream.ts';
 import type { ExecuteView, ForwardingView } from './view.ts';
 
 /** Reads wait this many heartbeats for their index and its entries. */
 export const WAIT_HEARTBEATS = 2;
 /** After that, and under rule 4, reads are forwarded for this many election timeouts. */
 const REST_TIMEOUTS = 4;
-
-interface HeldBatch {
-  readonly round: number;
-  /** When it began to wait. It is infinite once the batch runs, however long that takes. */
-  since: number;
-  readonly reads: ReadRows;
-  /** From the leader's answer. 0: there is none yet. */
-  index: number;
-  stamp: number;
-}
-
-export class FollowerReads {
-  batched = new ReadBatchBuilder();
-  /** The held batches, oldest first. A batch stays here while it runs. */
-  batches: HeldBatch[] = [];
-  bytes = 0;
-  readonly asker: Asker;
-  /** No read is held before this time, or before this index is applied. */
-  restUntil = 0;
-  missedIndex = 0;
-  /** The stream's last batch with a request that may be ordered with those of any connection. */
-  unorderedSequence = 0;
-
-  constructor(streamNonce: number) {
-    this.asker = new Asker(streamNonce);
-  }
-
-  get isEmpty(): boolean {
-    return this.batches.length + this.batched.rows.count === 0;
-  }
-}
 
 /** Holds a read for this replica. False: the caller must forward the request now. */
 export function holdRead(

@@ -36,34 +36,25 @@ import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import { receiveAnswer } from '../feeds/barrier.ts';
 import { receiveQuestion } from '../feeds/read-indexes.ts';
+import { ReadBatchBuilder, type RoutedRequest } from '../group-state/batch.ts';
+import {
+  FollowerReads,
+  type ForwardStream,
+  type Outstanding,
+} from '../group-state/forward-stream.ts';
 import { receiveCredit, receivePause } from '../proposals/back-pressure.ts';
-import { ReadBatchBuilder, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
 import { endUnknown } from '../requests/replies.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
 import { receiveBusy } from './busy-notices.ts';
-import {
-  askForIndex,
-  FollowerReads,
-  heldDeadline,
-  holdRead,
-  recallReads,
-} from './follower-reads.ts';
+import { askForIndex, heldDeadline, holdRead, recallReads } from './follower-reads.ts';
 import { endImpatientRows, mayStayInDoubt } from './in-doubt.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
 import { codeOf, deliverRow, newReplyRow } from './reply-rows.ts';
 import { retryReads } from './retry-reads.ts';
-import {
-  addToStream,
-  closeBatch,
-  type ForwardStream,
-  type Outstanding,
-  outlastsSilence,
-  sendBatch,
-  sendWaiting,
-} from './stream.ts';
+import { addToStream, closeBatch, outlastsSilence, sendBatch, sendWaiting } from './stream.ts';
 import type { ExecuteView, ForwardingView } from './view.ts';
 
 const QUERY_HEARTBEATS = 2;

@@ -8,8 +8,8 @@
 
 import { isRedisClient } from '../clients/retry-words.ts';
 import type { CommonView } from '../common.ts';
+import type { Rows } from '../group-state/batch.ts';
 import type { Requester } from '../requester.ts';
-import type { Rows } from '../requests/batch.ts';
 
 /** A write in doubt waits for at most this many request timeouts. */
 export const DOUBT_TIMEOUTS = 12;

@@ -25,7 +25,8 @@ import type { LogIndex } from '../../base/units.ts';
 import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
 import { isAboutToStop } from '../common.ts';
-import type { Rows } from '../requests/batch.ts';
+import type { Rows } from '../group-state/batch.ts';
+import type { ForwardStream, Outstanding } from '../group-state/forward-stream.ts';
 import { parkFirst } from '../requests/park.ts';
 import type { Answering } from '../requests/replies.ts';
 import { endUnknown, refuseOne } from '../requests/replies.ts';
@@ -35,7 +36,6 @@ import { harmlessReads } from './overtaken.ts';
 import { awaitsOutcome, retriesByItself } from './patience.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
-import type { ForwardStream, Outstanding } from './stream.ts';
 import type { ForwardingView } from './view.ts';
 
 /** Call it before each entry is applied, and set `seenIndex` afterwards. */

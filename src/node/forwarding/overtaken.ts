@@ -6,8 +6,8 @@
 
 import { COMMAND } from '../../core/commands/row.ts';
 import { isRead } from '../../core/types.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
-import type { ForwardStream } from './stream.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
+import type { ForwardStream } from '../group-state/forward-stream.ts';
 import type { ForwardingView } from './view.ts';
 
 /** Of these requests of the stream, in their order: the open reads that may run again. */

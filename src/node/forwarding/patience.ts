@@ -3,8 +3,8 @@
 import { isFormed } from '../../core/raft/configurations.ts';
 import type { CommonView } from '../common.ts';
 import { type Group, isTransferring } from '../group.ts';
+import type { Rows } from '../group-state/batch.ts';
 import type { Requester } from '../requester.ts';
-import type { Rows } from '../requests/batch.ts';
 import type { ExecuteView } from './view.ts';
 
 export function isPatient({ connections, routes }: CommonView, { id }: Requester): boolean {

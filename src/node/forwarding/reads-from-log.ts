@@ -13,10 +13,10 @@
 import { operationAt, sizeAt } from '../../core/command.ts';
 import type { Origin } from '../../core/forward/origins.ts';
 import { isRead } from '../../core/types.ts';
+import { ReadBatchBuilder, type ReadRows, type Rows } from '../group-state/batch.ts';
+import type { ForwardStream, Outstanding } from '../group-state/forward-stream.ts';
 import type { Requester } from '../requester.ts';
-import { ReadBatchBuilder, type ReadRows, type Rows } from '../requests/batch.ts';
 import { isPatient } from './patience.ts';
-import type { ForwardStream, Outstanding } from './stream.ts';
 import type { ForwardingView } from './view.ts';
 
 /** Writes of an unanswered batch that are in the entry about to be applied. */

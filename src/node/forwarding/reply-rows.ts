@@ -4,7 +4,7 @@ import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8 } from '../../base/text.ts';
 import { type ReplyRow, ROW_KIND } from '../../core/forward/codec.ts';
 import { STATUS } from '../../core/types.ts';
-import type { ReadRows } from '../requests/batch.ts';
+import type { ReadRows } from '../group-state/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
 import { noteRefusedForward } from '../storage/disk-space.ts';
 import { RETRIED } from './retry-reads.ts';

@@ -13,12 +13,12 @@
 
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { isRead } from '../../core/types.ts';
+import type { RoutedRequest, Rows } from '../group-state/batch.ts';
+import type { Outstanding } from '../group-state/forward-stream.ts';
 import type { Requester } from '../requester.ts';
-import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
 import { wholeOf } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
-import type { Outstanding } from './stream.ts';
 import type { ForwardingView } from './view.ts';
 
 /** Replaces the slot of a retried row, so that its first result is ignored. */

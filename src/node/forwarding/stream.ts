@@ -1,77 +1,19 @@
 /** A follower's stream to one leader: its batches and its window. follower.ts has the rules. */
 
-import type { GroupId, LogIndex, Millis, Term } from '../../base/units.ts';
+import type { Term } from '../../base/units.ts';
 import { encodeRequestHead, FORWARD_TYPE, REQUEST_FLAG } from '../../core/forward/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
-import type { CommonView } from '../common.ts';
-import { requestHousekeeping } from '../common.ts';
-import type { ReadBatchBuilder, ReadRows, RoutedRequest } from '../requests/batch.ts';
+import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
+import { type CommonView, requestHousekeeping } from '../common.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
+import type { ForwardStream, Outstanding } from '../group-state/forward-stream.ts';
 import { markSent, refuseOne } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
-import type { FollowerReads } from './follower-reads.ts';
 import { hasPatientRequest } from './patience.ts';
 import type { ExecuteView } from './view.ts';
 
 /** From this fraction of the window on, the bytes in flight count as large. */
 const LARGE_PER_WINDOW = 16;
-
-export interface Outstanding {
-  readonly sequence: number;
-  readonly since: Millis;
-  sentAt: Millis;
-  /** The number of the last progress query before this batch was sent. */
-  lastQuery: number;
-  readonly requests: ReadRows;
-  /** Whether our log will show the outcome of its writes (outcomes.ts). */
-  isTracked: boolean;
-  /** Whether the replicas keep their results, and whether one has told them all (ask-outcomes.ts). */
-  isKept: boolean;
-  isSettled: boolean;
-  /** An index that was committed before it was sent. */
-  readonly afterIndex: number;
-  /** Whose requests have not been ended because the leader was lost. */
-  waitingClients: 'all' | 'patient' | 'none';
-  /** The requests that precede a write in our applied log, and their size (reads-from-log.ts). */
-  passedRows: number;
-  passedBytes: number;
-}
-
-export interface ForwardStream {
-  /** Distinguishes this stream from all other streams of this node. */
-  readonly nonce: number;
-  readonly group: GroupId;
-  readonly leader: Member;
-  readonly term: Term;
-  /** At the start of this turn, its leader was still known to lead. */
-  isCurrent: boolean;
-  /** When the stream was last found to be overdue and without its leader (in-doubt.ts). */
-  leaderMissedAt: Millis | null;
-  /** When a later leader may be asked for outcomes again. */
-  askAt: number;
-  /** Until then a read that cannot run again waits for the former leader's reply (outcomes.ts). */
-  replyDueAt: number;
-  /** The last applied entry that was searched for our writes, or preceded the stream. */
-  seenIndex: LogIndex;
-  /** Whether reads may be answered from our own state (reads-from-log.ts). */
-  readsFromLog: boolean;
-  nextSequence: number;
-  /** The last batch that was sent. Later ones wait for space in the window. */
-  sentSequence: number;
-  /** The number of progress queries so far, and the time of the last one. */
-  queries: number;
-  queriedAt: Millis;
-  outstanding: Outstanding[];
-  batched: ReadBatchBuilder;
-  batchedBytes: number;
-  /** Bytes of all unanswered requests. */
-  waitingBytes: number;
-  /** The part of `waitingBytes` that was sent. */
-  sentBytes: number;
-  /** The leader has asked us not to read from writing clients until then. */
-  pausedUntil: Millis;
-  readonly held: FollowerReads;
-}
 
 /**
  * Counts the batches since the oldest unanswered one. The leader caches its replies to all of them,

@@ -2,8 +2,8 @@
 
 import type { CommonView } from '../common.ts';
 import { isLeading } from '../group.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { addToBatch } from '../proposals/propose.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
 import { leaderOf, type Route } from '../route.ts';
 import { Errand } from '../spreading/spread.ts';

@@ -10,7 +10,7 @@ import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Neighbour } from '../cluster/placement.ts';
 import { catalogMembers } from '../common.ts';
 import { knownLevel } from '../replication/feature-level.ts';
-import { freshWord } from '../route.ts';
+import { freshAnnouncement } from '../route.ts';
 import type { HostsView } from './view.ts';
 
 /** A node without a leader has a turn in every two election timeouts at least. */
@@ -94,7 +94,9 @@ export function layoutOf(node: HostsView, record: Placement): Layout {
     replicas: record.replicas,
     homes: record.homes,
     bytes: routes.map(({ heard }) => (heard === null ? 0 : memoryNeededBy(node, heard))),
-    busy: routes.filter((route) => freshWord(node, route)?.isSettled !== true).map(({ id }) => id),
+    busy: routes
+      .filter((route) => freshAnnouncement(node, route)?.isSettled !== true)
+      .map(({ id }) => id),
   };
 }
 

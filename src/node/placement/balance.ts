@@ -10,7 +10,7 @@ import { isTransferring } from '../group.ts';
 import { transferLeadership } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import { presenceOf } from '../membership/hosts.ts';
-import { freshWord, type Route } from '../route.ts';
+import { freshAnnouncement, type Route } from '../route.ts';
 import type { PlacementView } from './view.ts';
 
 /** A node gets groups to lead once it has been well for this long. */
@@ -34,7 +34,7 @@ export function balanceLeaders(node: PlacementView): void {
 }
 
 function ledOf(node: PlacementView, route: Route): Led[] {
-  const heard = route.id === CATALOG_GROUP ? null : freshWord(node, route);
+  const heard = route.id === CATALOG_GROUP ? null : freshAnnouncement(node, route);
   if (heard === null) return [];
   const { homes, move } = node.placement.record!;
   const leader = heard.leader.id;

@@ -21,7 +21,7 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../group.ts';
 import { hostsOf, layoutOf, presenceOf } from '../membership/hosts.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
-import { freshWord } from '../route.ts';
+import { freshAnnouncement } from '../route.ts';
 import type { PlacementView } from './view.ts';
 
 /** A first leader waits this long for all nodes to name their zones. */
@@ -104,7 +104,7 @@ function afterMove(node: PlacementView, record: Placement, move: Move): Placemen
   const hosts = hostsOf(node, record);
   const target = hosts.find(({ id }) => id === move.to);
   const hasTarget = move.to === NOBODY || (target!.state === 'up' && !target!.isLeaving);
-  const isLed = freshWord(node, route) !== null;
+  const isLed = freshAnnouncement(node, route) !== null;
   if (hasTarget && isLed && hasMajorityUp(hosts, ids)) placement.viableAt = now;
   if (now - placement.viableAt < PATIENCE_TIMEOUTS * config.electionTimeoutMs) return record;
   const back = withMove(record.homes, { group: move.group, from: move.to, to: move.from });

@@ -13,7 +13,7 @@
  * 5. The node does not throttle. The throttle charges a turn's entries to the writers of that turn.
  */
 import type { Group } from '../group.ts';
-import type { Rows } from '../requests/batch.ts';
+import type { Rows } from '../group-state/batch.ts';
 import type { ProposalsView } from './view.ts';
 
 /** A quick commit counts for this long. */

@@ -29,7 +29,7 @@ import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import type { MarkedJobs, TakenJob } from '../../core/features/redelivery/marks.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
 import { roomOf, usedMargins } from '../storage/room.ts';
 import type { ProposingView } from './view.ts';

@@ -27,7 +27,7 @@ import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import { TX_BYTES_MAX } from '../../core/transaction.ts';
 import { CATALOG_GROUP, KEY_BYTES_MAX } from '../../core/types.ts';
 import { type CommonView, findGroup } from '../common.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
 import type { ChannelPart, Interest } from './script-sources.ts';
 import { allTopics, countMatches } from './server.ts';

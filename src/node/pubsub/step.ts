@@ -13,7 +13,7 @@ import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { notificationClasses } from '../feeds/entries.ts';
 import { faultOf, wantReports } from '../feeds/progress.ts';
-import { KIND } from '../feeds/report.ts';
+import { KIND } from '../group-state/feed.ts';
 import { hasPubSub } from './changes.ts';
 import { PUBSUB_TYPE, readCounts, readHead } from './codec.ts';
 import type { PubSubState } from './state.ts';

@@ -12,9 +12,9 @@
 import { sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
+import { ReadBatchBuilder, type Rows } from '../group-state/batch.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { Requester } from '../requester.ts';
-import { ReadBatchBuilder, type Rows } from '../requests/batch.ts';
 import { forgetReads, refuse, wholeOf } from '../requests/replies.ts';
 import { resolveReadRounds } from './leader-reads.ts';
 import type { ReadsView } from './view.ts';

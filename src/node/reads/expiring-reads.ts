@@ -16,10 +16,10 @@ import { sizeAt } from '../../core/command.ts';
 import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
 import { STATUS } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
-import type { Group, SafeReads } from '../group.ts';
+import type { Group, Retry, SafeReads } from '../group.ts';
+import { ReadBatchBuilder } from '../group-state/batch.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { Requester } from '../requester.ts';
-import { ReadBatchBuilder } from '../requests/batch.ts';
 import { answerRow, refuse, wholeOf } from '../requests/replies.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import type { ReadsView } from './view.ts';
@@ -52,13 +52,6 @@ export function answerOrDelay(
   const { triedAt } = group.readRounds;
   group.readRounds.triedAt = expiring.length === 0 ? place : Math.min(triedAt, place);
   expiring.push({ ...round, reads: waiting.take() });
-}
-
-/** Waiting reads that are being evaluated again. */
-export interface Retry {
-  readonly rounds: SafeReads[];
-  /** The entry that is about to be applied, or null. */
-  readonly next: Uint8Array | null;
 }
 
 /** Numbers the places of rule 2: after an entry, and before the next. */

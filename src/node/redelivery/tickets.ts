@@ -18,7 +18,7 @@ import type { Connection } from '../clients/connection.ts';
 import { isUnnamed } from '../clients/resetting-clients.ts';
 import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { withTicketKey } from '../requests/ticket-key.ts';
 import type { Route } from '../route.ts';
 import { receiptsOf } from './receipts.ts';

@@ -8,27 +8,19 @@
  *    follows no other leader; a clock could not, after a pause. The damaged node takes no part in
  *    Raft meanwhile, so no later commit relies on its store.
  */
+
 import { ZERO_INDEX } from '../../base/units.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { matchOf } from '../../core/raft/commit.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
-import { currentConfiguration, type LeaderState, type RaftState } from '../../core/raft/state.ts';
+import { currentConfiguration, type RaftState } from '../../core/raft/state.ts';
 import { encodeDiscard, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import type { Member } from '../../core/types.ts';
-import type { Group } from '../group.ts';
+import type { Group, PendingDiscard } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { RepairView } from './view.ts';
-
-export interface PendingDiscard {
-  readonly from: Member;
-  /** Identifies the process run that sent the request. */
-  readonly nonce: number;
-  /** The leadership under which the request arrived, and the round that it waits for. */
-  readonly leading: LeaderState;
-  readonly round: number;
-}
 
 /** The damaged node repeats its request. A new round starts only if none is pending for it. */
 export function noteDiscardRequest(

@@ -15,14 +15,13 @@ import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
 import { findGroup } from '../common.ts';
-import { GroupReads } from '../entries/state.ts';
 import { type Group, isLeading, Membership, Proposals, ReadRounds, Saving } from '../group.ts';
-import { HeldMessages } from '../replication/held-messages.ts';
-import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
+import { ReadBatchBuilder, WriteBatchBuilder } from '../group-state/batch.ts';
+import { HeldMessages } from '../group-state/held-messages.ts';
+import { GroupEffects, GroupReads } from '../group-state/log-progress.ts';
+import { GroupRoom } from '../group-state/room.ts';
 import { readExtendsTimeouts } from '../requests/store-jobs.ts';
-import { GroupEffects } from '../script-effects/state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
-import { GroupRoom } from '../storage/room-reports.ts';
 import { routeOf } from './create-route.ts';
 import type { CreationView } from './view.ts';
 
@@ -180,7 +179,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     sleep: null,
     rebuild: null,
     drain: null,
-    evictor: null,
+    hasNoVictim: false,
     freshness: {
       currentAt: null,
       awaited: null,

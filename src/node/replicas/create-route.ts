@@ -2,8 +2,8 @@
 
 import type { GroupId } from '../../base/units.ts';
 import type { CommonView } from '../common.ts';
-import { Feed, Journal } from '../feeds/state.ts';
-import { KeptResults } from '../forwarding/kept-results.ts';
+import { Feed, Journal } from '../group-state/feed.ts';
+import { KeptResults } from '../group-state/kept-results.ts';
 import type { Route, Routing } from '../route.ts';
 
 const newRouting = (): Routing => ({

@@ -31,7 +31,7 @@ import { decodeChanges, decodeFormation, numberIn } from '../../core/settings.ts
 import { CATALOG_GROUP, isCommandList, type Member, OPERATION } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import type { LevelView, ReplicationFields } from './view.ts';
 
 export const TOO_NEW: Failure = {

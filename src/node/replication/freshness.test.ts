@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import type { LogIndex, Millis, Term } from '../../base/units.ts';
 import type { Group } from '../group.ts';
+import type { Freshness } from '../group-state/log-progress.ts';
 import type { NodeState } from '../state.ts';
-import { type Freshness, noteCommitted } from './freshness.ts';
+import { noteCommitted } from './freshness.ts';
 
 /** `hear` delivers a leader's commit index at `now` and returns the resulting goal. */
 function newFollower() {

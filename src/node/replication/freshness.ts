@@ -12,10 +12,10 @@
  * incoming messages may be old.
  */
 
-import { type LogIndex, type Millis, type Term, ZERO_INDEX } from '../../base/units.ts';
+import { type LogIndex, type Millis, ZERO_INDEX } from '../../base/units.ts';
 import { requestHousekeeping } from '../common.ts';
-import type { Group } from '../group.ts';
-import { isLeading } from '../group.ts';
+import { type Group, isLeading } from '../group.ts';
+import type { CommitPoint } from '../group-state/log-progress.ts';
 import type { FreshnessView, ReplicationView } from './view.ts';
 
 /** The wire value for an unknown age. */
@@ -23,29 +23,6 @@ const UNKNOWN_AGE = 0xffff_ffff;
 
 /** A deposed leader may not notice for this many election timeouts. */
 export const STEP_DOWN_TIMEOUTS = 2;
-
-export interface Freshness {
-  /** Every entry committed by this time is applied. Null: no such time is known. */
-  currentAt: Millis | null;
-  /** Gives the next `currentAt` once its index is applied. */
-  awaited: CommitPoint | null;
-  readonly goal: Goal;
-  /** The commit index that a leader announced last. */
-  leaderCommitIndex: LogIndex;
-}
-
-/** A leader's recent commit index. Health checks use it to see whether this store keeps up. */
-export interface Goal {
-  index: LogIndex;
-  /** When the goal was set. Null: it is the first since boot and covers all missed entries. */
-  since: Millis | null;
-}
-
-interface CommitPoint {
-  readonly index: LogIndex;
-  readonly term: Term;
-  readonly at: Millis;
-}
 
 /** By `at` the leader of `term` had committed everything through `index`. */
 export function noteCommitted(node: FreshnessView, group: Group, point: CommitPoint): void {

@@ -11,7 +11,7 @@
  */
 
 import { getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
-import { type Millis, millis } from '../../base/units.ts';
+import { millis } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
@@ -21,22 +21,12 @@ import { clusterTime, isQuorumBefore, nextStamp, previousStamp } from '../../cor
 import { OPERATION } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
-import { entryOf } from '../requests/batch.ts';
+import { entryOf } from '../group-state/batch.ts';
 import { stepRaft } from './step-raft.ts';
 import type { ReplicationView } from './view.ts';
 
 /** A smaller step back only pauses log time. */
 const STEP_MS_MIN = 2_000;
-
-/** What the leader of `term` knows. */
-export interface LogClock {
-  term: number;
-  /** The offset after the last entry of its log. */
-  offset: number;
-  /** Log time minus the monotonic clock, at the last check. Null: there was none in this term. */
-  reading: number | null;
-  checkAt: Millis;
-}
 
 /** The stamp that an entry written now would get; a follower knows only what it has applied. */
 export function stampOf(node: CommonView, group: Group): number {

@@ -23,8 +23,8 @@ import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
-import type { RoutedRequest } from './batch.ts';
 import type { RequestsView } from './view.ts';
 
 const REQUEST_BYTES_MAX = 1024 * 1024;

@@ -9,7 +9,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import type { CommonView } from '../common.ts';
-import { copyOf, type RoutedRequest } from './batch.ts';
+import { copyOf, type RoutedRequest } from '../group-state/batch.ts';
 import { refuseOne } from './replies.ts';
 import type { RefusalView } from './view.ts';
 

@@ -4,8 +4,8 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { Millis } from '../../base/units.ts';
 import type { CommonView } from '../common.ts';
 import type { Parked } from '../group.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { leaderOf, type Route } from '../route.ts';
-import type { RoutedRequest } from './batch.ts';
 import { refuseOne } from './replies.ts';
 import type { RefusalView } from './view.ts';
 

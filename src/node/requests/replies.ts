@@ -8,9 +8,9 @@ import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
+import type { Rows } from '../group-state/batch.ts';
 import { notePart, readStopwatch } from '../metrics/stages.ts';
 import type { Requester } from '../requester.ts';
-import type { Rows } from './batch.ts';
 import type { RefusalView, RequestsView, StoreJobView } from './view.ts';
 
 /** The id of a requester that works for no connection, and is asked for nothing. */

@@ -9,7 +9,7 @@ import { keyRing } from '../../core/router/ring.ts';
 import { TX } from '../../core/transaction.ts';
 import { encodeTransaction } from '../../core/transaction-objects.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
-import type { RoutedRequest } from './batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { NO_OWNER, SEVERAL_OWNERS, Summary } from './summary.ts';
 
 const ring = keyRing(9);

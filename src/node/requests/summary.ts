@@ -49,7 +49,7 @@ import {
   OPERATION,
   VALUE_BYTES_MAX,
 } from '../../core/types.ts';
-import type { RoutedRequest } from './batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { Estimator, localWork, SLOW_PATH_WORK } from './estimate.ts';
 import { isGuessed } from './guesses.ts';
 import type { RequestsView } from './view.ts';

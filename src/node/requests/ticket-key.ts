@@ -7,7 +7,7 @@ import {
   newCommandView,
   readCommand,
 } from '../../core/command.ts';
-import type { RoutedRequest } from './batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 
 const { AUTHOR, TICKET } = COMMAND_FLAG;
 

@@ -13,11 +13,11 @@ import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { findGroup } from '../common.ts';
+import type { RoutedRequest, Rows } from '../group-state/batch.ts';
 import { appendToBatch } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { isScriptTag } from '../pubsub/script-counts.ts';
 import { offeredLevel } from '../replication/feature-level.ts';
-import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import { roomOf } from '../storage/room.ts';
 import type { RoutingView } from './view.ts';
 

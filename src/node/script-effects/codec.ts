@@ -1,23 +1,15 @@
 /** The messages of the channel EFFECTS. docs/internals/formats/peer-frame.md has their fields. */
+
 import { getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import { entryHeaderCrc, entryIndex, entryTerm } from '../../core/entry.ts';
 import { areWellFormed, ENTRY_EFFECTS_BYTES_MAX } from '../../core/features/scripts/effects.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { EffectsRecord } from '../group-state/log-progress.ts';
 
 export const EFFECTS_TYPE = { RECORD: 1, PROGRESS: 2 } as const;
 
 const RECORD_HEAD_BYTES = 32;
 const PROGRESS_BYTES = 24;
-
-/** The effects of an entry's scripts, if that entry runs on the state with this hash. */
-export interface EffectsRecord {
-  readonly index: number;
-  readonly term: number;
-  readonly headerCrc: number;
-  readonly chainLow: number;
-  readonly chainHigh: number;
-  readonly effects: Uint8Array;
-}
 
 /** A leader has sent the records through `applied`. Those through `commit` may follow. */
 export interface LeaderProgress {

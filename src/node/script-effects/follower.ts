@@ -16,14 +16,8 @@ import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import { requestCount } from '../common.ts';
 import type { Group } from '../group.ts';
-import {
-  decodeProgress,
-  decodeRecord,
-  EFFECTS_TYPE,
-  type EffectsRecord,
-  type LeaderProgress,
-} from './codec.ts';
-import type { GroupEffects } from './state.ts';
+import type { EffectsRecord, GroupEffects } from '../group-state/log-progress.ts';
+import { decodeProgress, decodeRecord, EFFECTS_TYPE, type LeaderProgress } from './codec.ts';
 import type { EffectsView } from './view.ts';
 
 /** A wait lasts for this share of a heartbeat. */

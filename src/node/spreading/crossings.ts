@@ -19,7 +19,7 @@ import type {
 } from '../../core/protocol/resp/crossings.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import { isTransaction } from '../../core/types.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { NO_OWNER } from '../requests/summary.ts';
 import { Candidates, Combination } from './candidates.ts';
 import { mustStayTogether } from './planner.ts';

@@ -13,7 +13,7 @@ import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
-import { commandOf, type RoutedRequest } from '../requests/batch.ts';
+import { commandOf, type RoutedRequest } from '../group-state/batch.ts';
 import { leaderOf } from '../route.ts';
 import type { Part, Spread } from './spread.ts';
 import type { SpreadingView } from './view.ts';

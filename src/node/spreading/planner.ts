@@ -9,7 +9,7 @@ import type { GroupId } from '../../base/units.ts';
 import { COMMAND } from '../../core/commands/row.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { CATALOG_GROUP, isTransaction, OPERATION } from '../../core/types.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { NO_OWNER, SEVERAL_OWNERS, type Summary } from '../requests/summary.ts';
 import { SessionSpread } from './group-sessions.ts';
 import { ScriptSpread } from './script-groups.ts';

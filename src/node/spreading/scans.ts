@@ -17,7 +17,7 @@ import { RespWriter } from '../../core/commands/writer.ts';
 import { scannedPrefix } from '../../core/features/keys/scans.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
-import { commandOf, type RoutedRequest } from '../requests/batch.ts';
+import { commandOf, type RoutedRequest } from '../group-state/batch.ts';
 import { prefixOfScan, type Summary } from '../requests/summary.ts';
 import type { Result, Spread } from './spread.ts';
 

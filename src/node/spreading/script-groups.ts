@@ -13,7 +13,7 @@ import { encodeCommandList } from '../../core/commands/payload.ts';
 import { loadedSource } from '../../core/features/scripts/library.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
-import { commandOf, type RoutedRequest } from '../requests/batch.ts';
+import { commandOf, type RoutedRequest } from '../group-state/batch.ts';
 import type { Part, Spread } from './spread.ts';
 import type { SpreadingView } from './view.ts';
 

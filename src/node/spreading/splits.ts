@@ -9,7 +9,7 @@ import { RespWriter } from '../../core/commands/writer.ts';
 import { mergeOf } from '../../core/features/ranges/merge.ts';
 import { TX, TX_ROW_BYTES } from '../../core/transaction.ts';
 import { STATUS } from '../../core/types.ts';
-import { commandOf, type RoutedRequest } from '../requests/batch.ts';
+import { commandOf, type RoutedRequest } from '../group-state/batch.ts';
 import type { Summary } from '../requests/summary.ts';
 import { changeLibraries } from './library-groups.ts';
 import { scanStep, scanWords } from './scans.ts';

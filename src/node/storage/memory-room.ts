@@ -209,8 +209,8 @@ export function memoryLevelOf({ space: { memory } }: LogSpaceView, group: Group)
   return level;
 }
 
-export const mayEvict = ({ store, evictor }: Group): boolean =>
-  evictionOf(store)?.isExhausted === false && evictor?.hasNoVictim !== true;
+export const mayEvict = ({ store, hasNoVictim }: Group): boolean =>
+  evictionOf(store)?.isExhausted === false && !hasNoVictim;
 
 /** Whether the group must not grow (rules 2 and 3). */
 export const lacksMemory = (node: LogSpaceView, group: Group): boolean =>

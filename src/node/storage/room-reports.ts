@@ -5,6 +5,7 @@
  * 2. A report expires within seconds, so a member that is down limits nobody.
  * 3. A replica that is getting another state reports nothing, because its memory holds parts of both.
  */
+
 import { SINCE } from '../../core/capabilities.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { pinnedBytes } from '../../core/engine/totals.ts';
@@ -15,27 +16,13 @@ import { REPAIR_TYPE } from '../../core/repair/codec.ts';
 import { encodeRoom, type RoomReport } from '../../core/repair/room-report.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
+import type { HeardRoom } from '../group-state/room.ts';
 import { REPORT_VALID_MS, spareDiskBytes } from './disk-space.ts';
 import { isDiskFull, lentBytesOf, spareMemoryBytes } from './memory-room.ts';
-import type { Room } from './room.ts';
 import type { LogSpaceView, StorageView } from './view.ts';
 
 const REPORT_MS = 1000;
 const NO_LIMIT = { capacityBytes: Number.MAX_SAFE_INTEGER, shareBytes: Number.MAX_SAFE_INTEGER };
-
-interface HeardRoom extends RoomReport {
-  readonly member: Member;
-  readonly until: number;
-}
-
-export class GroupRoom {
-  /** The last answer of `roomOf`. */
-  known: Room | null = null;
-  /** The latest report of each member, by its node id. */
-  readonly heard = new Map<number, HeardRoom>();
-  /** This replica's last report. */
-  sent: { readonly report: RoomReport; readonly term: number; readonly at: number } | null = null;
-}
 
 const whole = (bytes: number): number =>
   Math.floor(Math.min(Math.max(0, bytes), Number.MAX_SAFE_INTEGER));

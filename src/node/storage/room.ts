@@ -35,6 +35,7 @@ import type { RoomReport } from '../../core/repair/room-report.ts';
 import { CATALOG_GROUP, isRead, type Member, OPERATION, STATUS } from '../../core/types.ts';
 import { findGroup, hasSeveralGroups } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
+import type { Room } from '../group-state/room.ts';
 import type { Route } from '../route.ts';
 import {
   exceedsQuotaMax,
@@ -58,20 +59,6 @@ const DISK_MARGIN_SHARE = 1 / 8;
 export const MAXMEMORY_SLACK_SHARE = 1 / 20;
 /** With less than this share of a limit left, nodes begin to recognise the writes of workers. */
 const SHORT_SHARE = 1 / 4;
-
-export interface Room {
-  /** Why the leader refuses the writes that may add data, and why it refuses all others too (rule 2). */
-  readonly growthRefusal: ErrorCode | null;
-  readonly writeRefusal: ErrorCode | null;
-  /** Rule 6 lets the logical bytes grow by this much. It is negative beyond the limit. */
-  readonly maxmemoryBytes: number;
-  /** What the next entry carries, and its encoding. Both are null below feature level 9. */
-  readonly ceilings: Ceilings | null;
-  readonly encoded: Uint8Array | null;
-  /** The answer holds while `space.roomEpoch` has this value, and until this time. */
-  readonly epoch: number;
-  readonly until: number;
-}
 
 /** The room of a group that this node leads. A follower's answer leaves out the figures of other members. */
 export function roomOf(node: LogSpaceView, group: Group): Room {

@@ -34,7 +34,7 @@ import { NEEDS_NO_VALUE } from '../../core/engine/transactions/run.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { isCommandList, isTransaction, OPERATION, PAGES } from '../../core/types.ts';
 import { requestHousekeeping } from '../common.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import type { RequestVisitor } from '../requests/summary.ts';
 import type { Prefetch } from './state.ts';
 import type { PrefetchView } from './view.ts';

@@ -16,7 +16,7 @@ import { forEachEffect } from '../../core/features/scripts/effects.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
 import type { Connection } from '../clients/connection.ts';
 import { type Group, isLeading } from '../group.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
 import { AWAITED_MS, Fetcher, hasRoomFor, READS_MAX } from './fetcher.ts';
 import type { HeldRequest } from './state.ts';

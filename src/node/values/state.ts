@@ -12,7 +12,7 @@ import type { Verdict } from '../../core/repair/codec.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { SnapshotFile } from '../../core/snapshots/work.ts';
 import type { Connection } from '../clients/connection.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { Summary } from '../requests/summary.ts';
 import type { Route } from '../route.ts';
 

@@ -6,7 +6,7 @@ import { TYPE } from '../../core/commands/collection.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { Wait } from '../../core/protocol/resp/waits.ts';
 import type { Connection } from '../clients/connection.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
 import type { Queue } from './queues.ts';
 import type { ArrivalView, WaitersView } from './view.ts';

@@ -16,8 +16,8 @@
 import { Heap } from '../../base/heap.ts';
 import { ChangeLane } from '../../core/engine/change-lane.ts';
 import { forEachChange } from '../../core/engine/history.ts';
-import type { Report } from '../feeds/report.ts';
 import type { ChangeReaders } from '../feeds/state.ts';
+import type { Report } from '../group-state/feed.ts';
 import type { Route } from '../route.ts';
 import { ClaimTimers } from './claims.ts';
 import { Pushes } from './pushes.ts';

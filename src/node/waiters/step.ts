@@ -15,7 +15,7 @@ import { error, type Reply } from '../../core/commands/replies.ts';
 import { isClosing } from '../common.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { wantReports } from '../feeds/progress.ts';
-import { KIND } from '../feeds/report.ts';
+import { KIND } from '../group-state/feed.ts';
 import { awaitsConfirmation } from '../redelivery/attempts.ts';
 import { mayStart, start } from './arrival.ts';
 import { reviewAssumption, tryAssumption } from './assumptions.ts';

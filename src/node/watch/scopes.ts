@@ -3,7 +3,7 @@ import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Scope } from '../../core/protocol/resp/watching.ts';
 import { isClosing } from '../common.ts';
 import { faultOf, isFollowed } from '../feeds/progress.ts';
-import { KIND } from '../feeds/report.ts';
+import { KIND } from '../group-state/feed.ts';
 import type { Route } from '../route.ts';
 import type { EndCode } from './state.ts';
 import type { WatchView } from './view.ts';

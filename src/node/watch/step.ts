@@ -11,7 +11,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { followGroup } from '../feeds/entries.ts';
 import { reportingReplica, wantReports } from '../feeds/progress.ts';
-import { KIND } from '../feeds/report.ts';
+import { KIND } from '../group-state/feed.ts';
 import type { Route } from '../route.ts';
 import { checkRights, deliver, searchHistory } from './delivery.ts';
 import { serveTrackers } from './invalidations.ts';

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readRevised } from '../../core/roster/codec.ts';
-import type { SavedRoster } from '../../node/cluster/roster.ts';
+import type { SavedRoster } from '../../node/config.ts';
 import type { DaemonLog } from '../log/log.ts';
 
 export const ROSTER_FILE = 'members.json';

@@ -1,18 +1,18 @@
 /**
  * With several groups, a node may forward to a group whose log it does not have. So each replica
- * keeps the results of tracked batches, and the next leader tells them (ask-outcomes.ts).
+ * keeps the results of tracked batches, and the next leader tells them (forwarding/ask-outcomes.ts).
  *
  * 1. An origin names its sender's oldest unanswered batch. Older results go.
  * 2. The results are complete for the entries after `from`. That moves up when entries are skipped,
  *    or when results go for their age or size.
  */
+
 import type { Millis } from '../../base/units.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { entryCount, entryIndex } from '../../core/entry.ts';
 import { ROW_KIND, replyRowBytes, writeReplyRow } from '../../core/forward/codec.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
 import type { ResultLane } from '../../core/results.ts';
-import type { Group } from '../group.ts';
-import type { ForwardingView } from './view.ts';
 
 /** This much fits into one message. */
 const BYTES_MAX = 15 * 1024 * 1024;
@@ -40,8 +40,8 @@ export class KeptResults {
   #through = 0;
   readonly #senders = new Map<string, Sender>();
 
-  /** The entry has been applied. Its results start at row `first` of the store's writes. */
-  note({ storeOut, now }: ForwardingView, entry: Uint8Array, first: number): void {
+  /** The entry has been applied. Its results start at row `first` of `results`. */
+  note(entry: Uint8Array, results: ResultLane, first: number, now: Millis): void {
     const index = entryIndex(entry);
     if (index !== this.#through + 1) this.restart(index - 1);
     this.#through = index;
@@ -55,7 +55,7 @@ export class KeptResults {
       const sender = this.#senders.get(name) ?? { runs: [], lastIndex: index, lastAt: now };
       this.#senders.set(name, sender);
       this.#dropBelow(sender, floor);
-      const rows = encodeRows(storeOut.writes, first, origin);
+      const rows = encodeRows(results, first, origin);
       sender.runs.push({ sequence, row: origin.row, rows });
       sender.lastIndex = index;
       sender.lastAt = now;
@@ -87,7 +87,7 @@ export class KeptResults {
   }
 
   /** Whether it has the results of all entries after `index` that the replica has applied. */
-  isCompleteAfter({ store }: Group, index: number): boolean {
+  isCompleteAfter(index: number, store: StoreState): boolean {
     return this.#through === store.appliedIndex && this.#from <= index;
   }
 

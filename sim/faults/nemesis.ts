@@ -173,24 +173,26 @@ export class Nemesis {
   #crash(stream: Stream): void {
     const node = this.#victim(stream);
     const polls = stream.permille(800) ? BUSY_POLLS_MAX : 0;
-    const inARow = stream.permille(200) ? stream.between(1, 4) : 0;
+    const { config, world } = this.#options;
+    const inARow = stream.permille(200) && !config.hasOnlyOutages ? stream.between(1, 4) : 0;
     const crash = (): void => {
-      if (this.isOver) return;
+      if (this.isOver || (config.hasOnlyOutages && world.elapsedMs() < this.#outageEndMs)) return;
       this.#crashOne(node, stream, this.#drawOutage(stream));
       if (inARow > 0) this.#crashAgain(node, stream, inARow);
     };
     // No poll sees a sync inside a turn. So at a node that makes them, some crashes wait for the next.
-    const disk = this.#options.world.disk(node);
+    const disk = world.disk(node);
     if (disk.blocksUntilUs > 0 && stream.permille(500)) disk.duringWriteNow = crash;
     else this.#crashBusy(node, stream, polls, crash);
   }
 
   /** 0: an ordinary crash. */
   #drawOutage(stream: Stream): number {
-    const { world, groups } = this.#options;
+    const { world, groups, config } = this.#options;
     const isPossible = groups > 1 && world.nodes.length > 3;
     if (!isPossible || world.elapsedMs() < this.#outageEndMs) return 0;
-    const spanMs = stream.permille(OUTAGE_PERMILLE) ? stream.pick(OUTAGE_MS) : 0;
+    const isLong = stream.permille(OUTAGE_PERMILLE) || config.hasOnlyOutages;
+    const spanMs = isLong ? stream.pick(OUTAGE_MS) : 0;
     this.#outageEndMs = world.elapsedMs() + 2 * spanMs;
     return spanMs;
   }

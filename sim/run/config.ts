@@ -76,6 +76,8 @@ export interface NemesisConfig {
   readonly eclipseMs: number;
   /** A node crashes right after one in this many votes and acknowledgements; 0 turns it off. */
   readonly promisesPerCrash: number;
+  /** Every crash lasts until the node's groups are healed, and no other comes in the meantime. */
+  readonly hasOnlyOutages: boolean;
   readonly decayMs: number;
   readonly setBackMs: number;
   readonly fullDiskMs: number;
@@ -484,6 +486,7 @@ function drawNemesis(stream: Stream): NemesisConfig {
     allCrashMs: mean(3_000),
     huntMs: mean(500),
     promisesPerCrash: stream.pick([0, 300, 1_000, 3_000]),
+    hasOnlyOutages: false,
     decayMs: mean(1_000),
     setBackMs: 0,
     fullDiskMs: mean(1_500),

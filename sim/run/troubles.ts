@@ -113,12 +113,12 @@ export const TROUBLES: readonly Trouble[] = [
   },
   // Clients lose their connections.
   { nodes: [1, 1, 3], faults: { connectionResetMs: 60 } },
-  // An operator adds, moves and removes members.
+  // An operator adds, moves and removes members, and is refused while too many are down.
   {
     nodes: FIVE,
     groups: ONE,
     founders: 3,
-    faults: { memberMs: 100, crashMs: 1_500 },
+    faults: { memberMs: 30, crashMs: 600, downMsMax: 1_500 },
     aftermath: 14_000,
   },
   { nodes: ONE, groups: [2, 3] },
@@ -165,7 +165,7 @@ export const TROUBLES: readonly Trouble[] = [
   {
     nodes: [4],
     groups: [3],
-    faults: { crashMs: 400 },
+    faults: { crashMs: 200, hasOnlyOutages: true },
     knobs: { healAfterMs: 1_000, probePeriodMs: 100 },
     aftermath: 16_000,
   },

@@ -54,12 +54,25 @@ export class StoredDocuments {
     if (cell === null) return null;
     const content = new DocumentCell(cell);
     if (content.vectorBytes === 0) return [];
-    const [key, terms] = [content.key, content.terms(false)];
-    const draft = this.#draft ?? new Draft(state.budget);
-    this.#draft = draft;
-    draft.begin(state);
+    this.#draft ??= new Draft(state.budget);
+    this.#draft.begin(state);
     // The index keeps the keys that have expired, until they are removed.
-    draft.logTime = 0;
+    this.#draft.logTime = 0;
+    try {
+      return this.#analyze(this.#draft, content, definition, wanted);
+    } finally {
+      // After a damaged value too, or the next document would find this key in the draft.
+      this.#draft.endLookup();
+    }
+  }
+
+  #analyze(
+    draft: Draft,
+    content: DocumentCell,
+    definition: Definition,
+    wanted: Definition['attributes'],
+  ): Vectors {
+    const [key, terms] = [content.key, content.terms(false)];
     const found = findKey(draft, key);
     const source = sourceOf(draft, found, definition, 'stored');
     const progress = this.#builds.progressOf(definition);
@@ -69,11 +82,10 @@ export class StoredDocuments {
       (it) => it.vector !== null && it.position < count && !terms.includes(leftOutTerm(it)),
     );
     const spend = (work: number): void => {
-      state.budget.spent += work;
+      this.#state.budget.spent += work;
     };
     const meter = { spend, isDue: false };
     const outcome = analyze({ ...definition, attributes }, source, meter).next().value;
-    draft.endLookup();
     assert(
       typeof outcome === 'object' && outcome !== null,
       'internal',

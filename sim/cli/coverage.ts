@@ -8,6 +8,8 @@ export class Coverage {
   readonly #names: readonly string[];
   /** By probe: how many runs have hit it. */
   readonly #runs = new Map<string, number>();
+  /** By probe: the lowest seed that has hit it. */
+  readonly #firstSeeds = new Map<string, bigint>();
   /** By reason: how many runs stalled. */
   readonly #stalls = new Map<string, number>();
 
@@ -19,8 +21,12 @@ export class Coverage {
     this.#names = PROBES.filter((probe) => covered.includes(probe.world)).map(({ name }) => name);
   }
 
-  add({ probes, stall }: SeedReport): void {
-    for (const name of Object.keys(probes)) this.#runs.set(name, (this.#runs.get(name) ?? 0) + 1);
+  add({ seed, probes, stall }: SeedReport): void {
+    for (const name of Object.keys(probes)) {
+      this.#runs.set(name, (this.#runs.get(name) ?? 0) + 1);
+      const first = this.#firstSeeds.get(name);
+      if (first === undefined || BigInt(seed) < first) this.#firstSeeds.set(name, BigInt(seed));
+    }
     if (stall === null) return;
     this.#stalls.set(stall.reason, (this.#stalls.get(stall.reason) ?? 0) + 1);
   }
@@ -48,10 +54,17 @@ export class Coverage {
     return [...proved, ...this.#probeLines()];
   }
 
+  /** Names the three probes that the seeds were slowest to hit. */
+  #latestLine(): string {
+    const firstOf = (name: string): bigint => this.#firstSeeds.get(name)!;
+    const latest = this.#names.toSorted((a, b) => Number(firstOf(b) - firstOf(a))).slice(0, 3);
+    return `hit last: ${latest.map((name) => `${name} by seed ${firstOf(name)}`).join(', ')}`;
+  }
+
   #probeLines(): string[] {
     const missed = this.missed();
     const head = `${this.#names.length - missed.length} of ${this.#names.length} probes hit`;
-    if (missed.length === 0) return [head];
+    if (missed.length === 0) return [head, this.#latestLine()];
     const sentences = new Map(PROBES.map(({ name, sentence }) => [name, sentence]));
     return [
       `${head}; never:`,

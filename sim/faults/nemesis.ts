@@ -416,6 +416,10 @@ export class Nemesis {
     const isCut = stream.permille(500);
     const afterMs = stream.pick([1, 1, 3, 10, 50]);
     if (!reconfigure(group, stream, false)) return;
+    if (config.isolatesChanges) {
+      this.#isolate(leaderOf(group)!, stream);
+      return;
+    }
     if (stream.permille(300)) {
       this.#after(stream.pick([0, 1, 3, 10]), () => reconfigure(group, stream, true));
     }
@@ -427,6 +431,16 @@ export class Nemesis {
       cutSome(world.net, leader, others, stream);
       this.#after(stream.between(1, config.healMs * 2), () => world.net.heal());
     });
+  }
+
+  /** The next leader truncates this one's last entries, while their sync is still in flight. */
+  #isolate(leader: NodeId, stream: Stream): void {
+    const { world, config } = this.#options;
+    const spanMs = stream.between(config.healMs, config.healMs * 2);
+    world.net.isolate(leader);
+    world.faults.count('partition', leader);
+    world.disk(leader).stall(world.scheduler.nowUs() + (spanMs + stream.between(1, 500)) * 1_000);
+    this.#after(spanMs, () => world.net.heal());
   }
 
   #transfer(stream: Stream): void {

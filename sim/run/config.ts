@@ -78,6 +78,8 @@ export interface NemesisConfig {
   readonly promisesPerCrash: number;
   /** Every crash lasts until the node's groups are healed, and no other comes in the meantime. */
   readonly hasOnlyOutages: boolean;
+  /** Every change of voters begins at a leader that is cut off, and whose disk stalls. */
+  readonly isolatesChanges: boolean;
   readonly decayMs: number;
   readonly setBackMs: number;
   readonly fullDiskMs: number;
@@ -487,6 +489,7 @@ function drawNemesis(stream: Stream): NemesisConfig {
     huntMs: mean(500),
     promisesPerCrash: stream.pick([0, 300, 1_000, 3_000]),
     hasOnlyOutages: false,
+    isolatesChanges: false,
     decayMs: mean(1_000),
     setBackMs: 0,
     fullDiskMs: mean(1_500),

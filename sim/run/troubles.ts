@@ -188,4 +188,11 @@ export const TROUBLES: readonly Trouble[] = [
     faults: { smallMemoryMs: 150, fullDiskMs: 200 },
     disk: { freeRefreshUs: 1_000 },
   },
+  // A leader loses a change of voters, and entries that its disk has not synced yet.
+  {
+    nodes: THREE,
+    groups: ONE,
+    faults: { reconfigureMs: 900, isolatesChanges: true, ...LONG_OUTAGES },
+    aftermath: 10_000,
+  },
 ];

@@ -113,4 +113,12 @@ describe('the coverage of many seeds', () => {
     expect(coverage.counts()).toMatchObject({ 'suspicion-refuted': 2, 'death-declared': 1 });
     expect(coverage.lines()[0]).toBe('2 of 4 probes hit; never:');
   });
+
+  it('names the lowest seed that has hit each of the rarest probes', () => {
+    const coverage = new Coverage('swim');
+    coverage.add(hit('9', { 'accused-returned': 1, 'tombstone-forgotten': 1 }));
+    coverage.add(hit('1', { 'suspicion-refuted': 7 }));
+    coverage.add(hit('4', { 'accused-returned': 1, 'death-declared': 2 }));
+    expect(coverage.lines()[1]).toMatch(/^hit last: tombstone-forgotten by seed 9, \S+ by seed 4/);
+  });
 });

@@ -10,8 +10,11 @@ const BASE = '^src/base/';
 /** The types and codecs beside the core's folders, which every machine may import. */
 const CORE_SHARED = '^src/core/[^/]+\\.ts$';
 const FEATURE = '^src/core/features/([^/]+)/';
-/** The two files of a feature that the rest of the core may import. */
+/** The two files of a feature that the rest of src may import. */
 const FEATURE_FRONT = '^src/core/features/[^/]+/(feature|public)\\.ts$';
+/** The tools that copy data may also import the file in which a feature says how its data is copied. */
+const FEATURE_HOLDING = '^src/core/features/.+/holding\\.ts$';
+const COPYING_TOOLS = '^src/(transfer|backup|cli)/';
 const PORTS = '^src/ports/';
 const TEST_SERVER = '^src/test-server/';
 /** What runs a node in a real process. */
@@ -200,10 +203,16 @@ export default {
       { path: FEATURE, pathNot: ['^src/core/features/$1/', FEATURE_FRONT] },
     ),
     mustNotImport(
-      'apply-sees-no-insides',
-      'Apply, and the types that all features share, import only the public.ts or the feature.ts of a feature.',
-      { path: '^src/core/(apply/|features/[^/]+$)', pathNot: [TEST, '/testing/'] },
+      'features-by-their-public-files',
+      'Code outside a feature imports only its public.ts or feature.ts. Export what the caller needs, or move the code to its only user.',
+      { path: '^src/', pathNot: [FEATURE, COPYING_TOOLS, TEST, '/testing/'] },
       { path: FEATURE, pathNot: FEATURE_FRONT },
+    ),
+    mustNotImport(
+      'tools-see-no-insides',
+      'A tool imports only the public.ts, feature.ts or holding.ts of a feature.',
+      { path: COPYING_TOOLS, pathNot: [TEST, '/testing/'] },
+      { path: FEATURE, pathNot: [FEATURE_FRONT, FEATURE_HOLDING] },
     ),
     mayImportOnly(
       'ports-are-vocabulary',

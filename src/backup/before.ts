@@ -9,7 +9,7 @@ import type { GroupRevision } from '../client/trail-types.ts';
 import { releaseKey } from '../core/apply/shortcuts/held-key.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { PHASE } from '../core/engine/transactions/progress.ts';
-import { etcdOf } from '../core/features/etcd/share.ts';
+import { etcdOf } from '../core/features/etcd/public.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { timeText } from '../terminal/time.ts';

@@ -12,7 +12,7 @@ import {
 } from '../core/engine/snapshot/format.ts';
 import { itemDatabase, readItem } from '../core/engine/snapshot/items.ts';
 import { newRecordView } from '../core/engine/table/record.ts';
-import { type Catalog, NO_RECORD } from '../core/features/follow/completeness.ts';
+import { type Catalog, NO_RECORD } from '../core/features/follow/public.ts';
 import { CATALOG } from '../core/types.ts';
 import type { Chunks } from './places/place.ts';
 import { headIn } from './replica.ts';

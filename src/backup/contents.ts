@@ -26,9 +26,9 @@ import {
 } from '../core/engine/table/record.ts';
 import { logicalBytesOf } from '../core/engine/table/table.ts';
 import { Draft } from '../core/engine/transactions/draft.ts';
-import { AWAITING_USERS_RECORD } from '../core/features/follow/phases.ts';
-import { revisionIn } from '../core/features/leases/leases.ts';
-import { NOTIFICATIONS_RECORD } from '../core/features/settings/notifications.ts';
+import { AWAITING_USERS_RECORD } from '../core/features/follow/public.ts';
+import { revisionIn } from '../core/features/leases/public.ts';
+import { NOTIFICATIONS_RECORD } from '../core/features/settings/public.ts';
 import { isSameValue } from '../core/named-settings.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
 import { valuesIn } from '../core/setting-stores.ts';

@@ -1,7 +1,7 @@
 /** Tells what the entries of a replay do to one of etcd's keys. */
 
 import type { StoreState } from '../core/engine/state.ts';
-import { etcdOf } from '../core/features/etcd/share.ts';
+import { etcdOf } from '../core/features/etcd/public.ts';
 import type { KeyEvent, KeyState } from './history.ts';
 
 export class EtcdKeyTrace {

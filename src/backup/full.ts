@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32c } from '../base/crc32c.ts';
 import { HOLDINGS } from '../core/apply/features.ts';
 import type { SnapshotHead } from '../core/engine/snapshot/format.ts';
-import { incompletenessIn } from '../core/features/follow/completeness.ts';
+import { incompletenessIn } from '../core/features/follow/public.ts';
 import { type FileHeader, readHeader } from '../core/snapshots/file-format.ts';
 import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
 import { sizeText } from '../terminal/progress.ts';

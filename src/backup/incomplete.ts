@@ -4,19 +4,17 @@ import type { StoreState } from '../core/engine/state.ts';
 import {
   type Catalog,
   catalogIn,
+  FOLLOW_RECORD,
   type Incompleteness,
   incompletenessIn,
   incompletenessOf,
-  type KeysByApi,
-} from '../core/features/follow/completeness.ts';
-import {
-  FOLLOW_RECORD,
   isOfOtherApi,
+  type KeysByApi,
   type MovedApi,
   REPORT_RECORD,
   readFollowRecord,
-} from '../core/features/follow/phases.ts';
-import { readFollowReport } from '../core/features/follow/standby.ts';
+  readFollowReport,
+} from '../core/features/follow/public.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { countText } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';

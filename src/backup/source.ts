@@ -16,7 +16,7 @@ import { HTTP_HINT, headersOf, httpAddressesIn, httpBegin } from '../client/http
 import { faultIn } from '../client/http-caller.ts';
 import { type HttpResponse, readWhole } from '../client/http-request.ts';
 import { reasonOf } from '../client/socket-error.ts';
-import type { Incompleteness, KeysByApi } from '../core/features/follow/completeness.ts';
+import type { Incompleteness, KeysByApi } from '../core/features/follow/public.ts';
 import { verdictOn } from '../core/lineage.ts';
 import type { HistoryAnswer } from '../core/switch-over/history.ts';
 import {

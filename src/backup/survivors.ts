@@ -2,7 +2,7 @@
 
 import { requestsOf } from '../core/apply/entry-summary.ts';
 import { entryIndex } from '../core/entry.ts';
-import { type Incompleteness, incompletenessOf } from '../core/features/follow/completeness.ts';
+import { type Incompleteness, incompletenessOf } from '../core/features/follow/public.ts';
 import { listText } from '../operator/groups/texts.ts';
 import { useOf } from '../runtime/disk/data-directory.ts';
 import { countText, Progress } from '../terminal/progress.ts';

@@ -12,7 +12,7 @@ import type { Job } from '../core/budget/job.ts';
 import { type Collection, spanOf } from '../core/commands/collection.ts';
 import type { DataType } from '../core/features/data-type.ts';
 import { hasRedis8State, storedValueOf } from '../core/features/dump/public.ts';
-import { type Incompleteness, incompletenessIn } from '../core/features/follow/completeness.ts';
+import { type Incompleteness, incompletenessIn } from '../core/features/follow/public.ts';
 import type { SourcePart } from '../core/features/gap.ts';
 import type { Addition, Holding, RdbTarget } from '../core/features/holding.ts';
 import { FileWriter } from '../core/rdb/file.ts';

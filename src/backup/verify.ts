@@ -8,7 +8,7 @@
 import { HOLDINGS } from '../core/apply/features.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { clientKeys } from '../core/engine/totals.ts';
-import { incompletenessOf } from '../core/features/follow/completeness.ts';
+import { incompletenessOf } from '../core/features/follow/public.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { type Archive, type Full, inOrder, isCold, type LogFile, lacksKey } from './archive.ts';

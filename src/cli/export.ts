@@ -10,7 +10,7 @@ import { RdbExport } from '../backup/to-rdb.ts';
 import { Glob } from '../base/glob.ts';
 import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
-import type { Incompleteness } from '../core/features/follow/completeness.ts';
+import type { Incompleteness } from '../core/features/follow/public.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import type { Account } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';

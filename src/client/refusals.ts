@@ -4,7 +4,7 @@
  * Redis' protocol has no field for a code. core/commands/failures.ts writes the forms that are read here.
  */
 import { type ErrorCode, isErrorCode } from '../base/errors.ts';
-import { CLAIMED, NOT_APPLIED } from '../core/features/follow/phases.ts';
+import { CLAIMED, NOT_APPLIED } from '../core/features/follow/public.ts';
 import { type RespReply, textOf } from '../core/protocol/resp/client.ts';
 
 /** The further codes are never printed. OTHER stands for a reply without a code. */

@@ -5,9 +5,9 @@
 
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';
 import { isUtf8 } from '../base/text.ts';
+import { decodeRecord, NO_ID, type TrailRecord } from '../core/access/audit-record.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
 import { type Action, type Kind, WORD_BYTES_MAX } from '../core/commands/audit.ts';
-import { decodeRecord, NO_ID, type TrailRecord } from '../core/features/audit/record.ts';
 import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
 import type { GroupRevision, Trail, TrailEntry } from './trail-types.ts';
 

@@ -21,7 +21,7 @@ import { type Failure, failure } from '../base/errors.ts';
 import { NOBODY, type NodeId } from '../base/units.ts';
 import type { Login } from '../client/access.ts';
 import type { DiskOperation } from '../core/disk.ts';
-import { accelerateBits } from '../core/features/strings/kernels.ts';
+import { accelerateBits } from '../core/features/strings/public.ts';
 import { luaEngine } from '../lua/index.ts';
 import { Roster } from '../node/cluster/roster.ts';
 import { failNode } from '../node/common.ts';

@@ -1,7 +1,7 @@
 /** The access port: passwords and tokens, and the log of refusals and closed clients. Types only. */
 
+import type { TrailRecord } from '../core/access/audit-record.ts';
 import type { AccessEvent, PasswordAnswer, PasswordJob } from '../core/access/events.ts';
-import type { TrailRecord } from '../core/features/audit/public.ts';
 
 /** Why a node closes a client's connection. */
 export type CloseCause =

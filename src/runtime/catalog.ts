@@ -1,7 +1,6 @@
 /** Group 0, which every node holds: the only group, or the one with the catalog. */
 
-import { etcdOf } from '../core/features/etcd/share.ts';
-import type { EtcdSpace } from '../core/features/etcd/space.ts';
+import { type EtcdSpace, etcdOf } from '../core/features/etcd/public.ts';
 import { lastIndex } from '../core/raft/log.ts';
 import { CATALOG_GROUP, type Settings } from '../core/types.ts';
 import type { Group } from '../node/group.ts';

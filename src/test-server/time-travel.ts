@@ -12,7 +12,7 @@
 
 import { earliestDeadline } from '../core/engine/databases.ts';
 import { LEASE_STEP_MS_MAX } from '../core/engine/lease-clock.ts';
-import { etcdOf } from '../core/features/etcd/share.ts';
+import { etcdOf } from '../core/features/etcd/public.ts';
 import { previousStamp } from '../core/raft/time.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import type { Group } from '../node/group.ts';

@@ -1,5 +1,5 @@
 /** Tells what would stop a move from one cluster to another. It changes neither. */
-import { declarationText, fitsRing, SPANS_GROUPS } from '../core/features/search/declarations.ts';
+import { declarationText, fitsRing, SPANS_GROUPS } from '../core/features/search/public.ts';
 import { textOf } from '../core/protocol/resp/client.ts';
 import type { Ring } from '../core/router/ring.ts';
 import { isFollowing } from '../core/switch-over/status.ts';

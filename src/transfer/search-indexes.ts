@@ -1,6 +1,7 @@
 /** Reads and declares search indexes in a running server, for the tools that import keys. */
 
 import { latin1Bytes } from '../core/commands/arguments.ts';
+import { SEARCH_DECLARATIONS } from '../core/features/search/holding.ts';
 import {
   awaitBuilds,
   bytesOfWords,
@@ -12,10 +13,9 @@ import {
   isSynonyms,
   kindOf,
   listDeclarations,
+  readDefinition,
   stalledText,
-} from '../core/features/search/declarations.ts';
-import { readDefinition } from '../core/features/search/definitions/schema.ts';
-import { SEARCH_DECLARATIONS } from '../core/features/search/holding.ts';
+} from '../core/features/search/public.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { countText } from '../terminal/progress.ts';
 import { escapeControls, printable } from '../terminal/quoting.ts';

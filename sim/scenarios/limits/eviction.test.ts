@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { cacheOf, evictionOf } from '../../../src/core/features/eviction/eviction.ts';
-import { fillOf } from '../../../src/core/features/eviction/fill.ts';
 import { hotKeys } from '../../../src/node/cache/hot-keys.ts';
+import { fillOf } from '../../../src/node/storage/fill.ts';
 import { MEMORY, noteMemoryReport } from '../../../src/node/storage/memory-room.ts';
 import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';

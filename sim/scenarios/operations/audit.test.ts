@@ -1,8 +1,8 @@
 /** The audit trail in a cluster. The reference store checks every record on every replica. */
 
 import { expect, test } from 'vitest';
+import { decodeRecord, RECORDS_MAX } from '../../../src/core/access/audit-record.ts';
 import { logicalBytes } from '../../../src/core/engine/totals.ts';
-import { decodeRecord, RECORDS_MAX } from '../../../src/core/features/audit/record.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { bytesOf } from '../../check/reference/commands.ts';

@@ -11,13 +11,15 @@ import { compareBytes, concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import type { KeyValue } from '../../core/features/etcd/changes.ts';
-import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import { ETCD_KEYS, type EtcdItem, etcdItemsOf } from '../../core/features/etcd/holding.ts';
-import { leasesOf } from '../../core/features/etcd/leases.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
-import { incompletenessOf } from '../../core/features/follow/completeness.ts';
-import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
+import {
+  type EtcdLease,
+  etcdOf,
+  type KeyValue,
+  leasesOf,
+} from '../../core/features/etcd/public.ts';
+import { incompletenessOf } from '../../core/features/follow/public.ts';
+import { boundsOf } from '../../core/features/ranges/public.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { keyText } from '../../transfer/etcd/target.ts';

@@ -8,8 +8,7 @@
 import { type Access, passwordOf, tlsOptionsOf } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
-import type { KeyValue } from '../../core/features/etcd/changes.ts';
-import type { EtcdLease } from '../../core/features/etcd/copied.ts';
+import type { EtcdLease, KeyValue } from '../../core/features/etcd/public.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
 import { EtcdClient } from '../../transfer/etcd/client.ts';
 import type { GrpcStatus } from '../../transfer/etcd/grpc-channel.ts';

@@ -5,16 +5,21 @@ import { formatDouble } from '../../base/double.ts';
 import { I64_MAX } from '../../base/text.ts';
 import { dataTypeNamed } from '../../core/apply/data-types.ts';
 import { type Cells, type Collection, TYPE, viewOf } from '../../core/commands/collection.ts';
-import { Group, groupsOf, NOBODY, UNKNOWN } from '../../core/features/streams/groups.ts';
-import { formatId, type Id, idIn } from '../../core/features/streams/ids.ts';
-import { Producers } from '../../core/features/streams/producers.ts';
 import {
   addedOf,
   deletedIdOf,
+  formatId,
+  Group,
+  groupsOf,
+  type Id,
+  idIn,
   lastIdOf,
+  NOBODY,
+  Producers,
+  UNKNOWN,
   wordsOfEntry,
-} from '../../core/features/streams/stream.ts';
-import { scoreIn } from '../../core/features/zsets/scores.ts';
+} from '../../core/features/streams/public.ts';
+import { scoreIn } from '../../core/features/zsets/public.ts';
 import { type Digest, digestOf } from '../../transfer/follow/digests.ts';
 import type {
   HashPart,

@@ -4,7 +4,7 @@
  */
 
 import type { StoreState } from '../../core/engine/state.ts';
-import { wordsToGet } from '../../core/features/settings/general.ts';
+import { wordsToGet } from '../../core/features/settings/public.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import { type Assignment, type SettingValues, valuesFrom } from '../../core/setting-table.ts';

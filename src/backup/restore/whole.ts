@@ -19,7 +19,7 @@ import type {
   Restorer,
   RestoreTarget,
 } from '../../core/features/holding.ts';
-import { wordsToSet } from '../../core/features/settings/general.ts';
+import { wordsToSet } from '../../core/features/settings/public.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
 import { CLOCK_ERROR_MS, revisionAt } from '../../core/revisions.ts';
 import { dataGroupCount, ringOf } from '../../core/router/ring.ts';

@@ -6,7 +6,7 @@ import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Collection, spanOf, TYPE, viewOf } from '../../core/commands/collection.ts';
 import { type ChunkedType, FIRST_ITERATOR } from '../../core/features/data-type.ts';
 import type { Words } from '../../core/features/talk.ts';
-import { scoreIn } from '../../core/features/zsets/scores.ts';
+import { scoreIn } from '../../core/features/zsets/public.ts';
 import { type CellChange, changedCells, type Leaf, leavesOf, splicesOf } from './leaves.ts';
 import { type StreamImage, streamEdits, streamImageOf } from './stream-edits.ts';
 

@@ -3,7 +3,7 @@
 import type { ExitStatus } from '../../base/exit.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { followRecordOf } from '../../core/features/follow/fence.ts';
+import { followRecordOf } from '../../core/features/follow/public.ts';
 import type { Standby } from '../../core/features/holding.ts';
 import type { Words } from '../../core/features/talk.ts';
 import { ringOf } from '../../core/router/ring.ts';

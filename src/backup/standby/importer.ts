@@ -9,10 +9,9 @@ import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
-import { incompletenessOf } from '../../core/features/follow/completeness.ts';
-import { followRecordOf } from '../../core/features/follow/fence.ts';
-import { awaitBuilds, stalledText } from '../../core/features/search/declarations.ts';
+import { followRecordOf, incompletenessOf } from '../../core/features/follow/public.ts';
 import { builtIndexesOf } from '../../core/features/search/holding.ts';
+import { awaitBuilds, stalledText } from '../../core/features/search/public.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { type Obstacle, spanOf } from '../../core/switch-over/marks.ts';
 import {

@@ -11,10 +11,10 @@ import { isLoss, isLost, valueText } from '../../core/engine/cold/damage.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordAt } from '../../core/engine/stored-records.ts';
 import { HEAD_ONLY, isLease, type RecordView } from '../../core/engine/table/record.ts';
-import { POSITION_BYTES_MAX } from '../../core/features/follow/phases.ts';
+import { POSITION_BYTES_MAX } from '../../core/features/follow/public.ts';
 import type { Gap } from '../../core/features/gap.ts';
 import type { Write } from '../../core/features/holding.ts';
-import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/features/leases/leases.ts';
+import { grantOf, revisionIn } from '../../core/features/leases/public.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { KEY_BYTES_MAX, PAGES } from '../../core/types.ts';
@@ -262,9 +262,8 @@ export class MirroredKeys {
     const lease = this.#open(record);
     const leftMs = state.leaseClock.deadlineOf(record) - state.logTime;
     const ms = Math.min(Math.max(1, leftMs), LEASE_MS_MAX);
-    const owner = viewOf(fieldOf(lease, FIELD.OWNER));
-    const value = viewOf(fieldOf(lease, FIELD.VALUE));
-    const [token, group] = [tokenOf(lease), this.#groupOf(key)];
+    const { owner, value, token } = grantOf(lease);
+    const group = this.#groupOf(key);
     const keys = this.#hold(key, record).filter((attached) => !isTooLong(attached));
     const near = keys.filter((attached) => this.#groupOf(attached) === group);
     yield* this.#to(key, [

@@ -12,7 +12,7 @@ import { EXIT } from '../../base/exit.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { wordsToSet } from '../../core/features/settings/general.ts';
+import { wordsToSet } from '../../core/features/settings/public.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import { isInGroups } from '../../core/setting-stores.ts';

@@ -2,17 +2,24 @@
 import { I64_MAX } from '../../base/text.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Collection, spanOf, viewOf } from '../../core/commands/collection.ts';
-import { type Group, groupsOf, NOBODY, UNKNOWN } from '../../core/features/streams/groups.ts';
-import { formatId, ID_BYTES, type Id, idIn } from '../../core/features/streams/ids.ts';
-import { messageIn, Producers } from '../../core/features/streams/producers.ts';
 import {
   addedOf,
   deletedIdOf,
   entryKey,
   firstIdOf,
+  formatId,
+  type Group,
+  groupsOf,
+  ID_BYTES,
+  type Id,
+  idIn,
   lastIdOf,
+  messageIn,
+  NOBODY,
+  Producers,
+  UNKNOWN,
   wordsOfEntry,
-} from '../../core/features/streams/stream.ts';
+} from '../../core/features/streams/public.ts';
 import type { Words } from '../../core/features/talk.ts';
 import { idempotenceWords } from '../../transfer/stream-state.ts';
 import { groupsIn } from '../restore/parts.ts';

@@ -1,12 +1,8 @@
 /** Gives the switch-over machine (core/switch-over/step.ts) what it needs between two clusters. */
 
-import { etcdScanOf, restartLeases } from '../../core/features/etcd/standby.ts';
-import {
-  awaitBuilds,
-  declarationText,
-  stalledText,
-} from '../../core/features/search/declarations.ts';
+import { etcdScanOf, restartLeases } from '../../core/features/etcd/public.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
+import { awaitBuilds, declarationText, stalledText } from '../../core/features/search/public.ts';
 import { spanOf, type Tip } from '../../core/switch-over/marks.ts';
 import {
   followsOnly,

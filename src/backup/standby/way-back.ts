@@ -11,7 +11,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { EMPTIED, REJOINER } from '../../core/features/follow/owners.ts';
+import { EMPTIED, REJOINER } from '../../core/features/follow/public.ts';
 import { REVISION_MARGIN, revisionAt } from '../../core/revisions.ts';
 import { isRejoining } from '../../core/switch-over/go-back.ts';
 import { NO_REVISIONS, sharedRevisions } from '../../core/switch-over/history.ts';

@@ -4,6 +4,7 @@
  * An unsupported flag or operand makes the command MALFORMED. Ignoring it would mislead the client.
  */
 
+import { AUTHOR_BYTES_MAX } from '../access/audit-record.ts';
 import {
   COMMAND_FLAG,
   type CommandView,
@@ -11,7 +12,6 @@ import {
   LABELLED_TICKET_BYTES,
   TICKET_KEY_BYTES,
 } from '../command.ts';
-import { AUTHOR_BYTES_MAX } from '../features/audit/public.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
 const { SESSION, NO_GROWTH, FOR_MEMORY, AUTHOR, AFTER_POP, TICKET, RECORDS_JOB } = COMMAND_FLAG;

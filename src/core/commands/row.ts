@@ -235,7 +235,7 @@ const DEFAULT_TRAITS = {
   keyPrefixes: null as ((args: Arguments) => Uint8Array[]) | null,
   /**
    * What a write does to each of its keys. An importer needs that if the source has run it on keys
-   * that lie in several groups here (replayed/effects.ts). Null: the importer refuses it then.
+   * that lie in several groups here (transfer/replayed/effects.ts). Null: the importer refuses it then.
    *
    * - `deletes`, `sets`: it deletes each key, or sets it to the next word with the options at the end.
    * - `sets-paths`: it is JSON.SET for each key, with the two words after the key.

@@ -5,8 +5,8 @@
  * one has no id, and is encoded once for each login.
  */
 
+import { encodeAuthor, NO_ID } from '../access/audit-record.ts';
 import { COMMAND_FLAG } from '../command.ts';
-import { encodeAuthor, NO_ID } from '../features/audit/public.ts';
 import type { Login } from './logins.ts';
 
 const NONE = new Uint8Array(0);

@@ -5,11 +5,11 @@ import { byShare, type Capacity, type Limit } from '../../core/capacity.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
 import { logicalBytes } from '../../core/engine/totals.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
-import { fillOf } from '../../core/features/eviction/fill.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
 import { sharedBytes } from '../cache/size.ts';
 import type { CommonView } from '../common.ts';
 import { spareDiskBytes } from '../storage/disk-space.ts';
+import { fillOf } from '../storage/fill.ts';
 import { memoryUseOf } from '../storage/memory-use.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 

@@ -1,10 +1,10 @@
 /** What Redis' INFO and its relatives report about this node. */
 
 import { HOLDINGS } from '../../core/apply/features.ts';
-import { cacheOf } from '../../core/features/eviction/eviction.ts';
-import { incompletenessOf } from '../../core/features/follow/completeness.ts';
+import { cacheOf } from '../../core/features/eviction/public.ts';
+import { incompletenessOf } from '../../core/features/follow/public.ts';
 import { countFieldOf } from '../../core/features/gap.ts';
-import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
+import { heldElements, heldPopsOf } from '../../core/features/redelivery/public.ts';
 import type { DataSizes, ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';

@@ -16,7 +16,7 @@ import type { StoreState } from '../../core/engine/state.ts';
 import { HEAD_ONLY, newRecordView, readRecord } from '../../core/engine/table/record.ts';
 import { shardOf } from '../../core/engine/table/shard.ts';
 import { logicalBytesOf } from '../../core/engine/table/table.ts';
-import { idOf } from '../../core/features/eviction/use-counts.ts';
+import { idOf } from '../../core/features/eviction/public.ts';
 import { isWriting, TX } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';

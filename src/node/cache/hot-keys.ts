@@ -3,8 +3,12 @@
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordKeyAt, recordKeyBytes } from '../../core/engine/table/record.ts';
 import { shardOf } from '../../core/engine/table/shard.ts';
-import { cacheOf, renewUses } from '../../core/features/eviction/eviction.ts';
-import { type HotCount, HotCounts } from '../../core/features/eviction/hot-counts.ts';
+import {
+  cacheOf,
+  type HotCount,
+  HotCounts,
+  renewUses,
+} from '../../core/features/eviction/public.ts';
 import { takeDirectReads } from './step.ts';
 import type { HotKeysView } from './view.ts';
 

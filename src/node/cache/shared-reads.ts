@@ -7,8 +7,7 @@
 
 import { getU32, putU32 } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
-import { UNSHARED_READS_MAX } from '../../core/features/eviction/uses.ts';
+import { evictionOf, UNSHARED_READS_MAX } from '../../core/features/eviction/public.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';

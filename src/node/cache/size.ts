@@ -12,7 +12,7 @@
  * 5. With a home group, the shares of `maxmemory` add up to twice as much. Above it, all groups shrink in proportion.
  */
 import { SINCE } from '../../core/capabilities.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import type { Settings } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';

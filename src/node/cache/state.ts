@@ -10,7 +10,7 @@
  */
 
 import type { StoreState } from '../../core/engine/state.ts';
-import { Sweep } from '../../core/features/eviction/sweep.ts';
+import { Sweep } from '../../core/features/eviction/public.ts';
 import type { LeaderState } from '../../core/raft/state.ts';
 import type { Settings } from '../../core/types.ts';
 import type { Group } from '../group.ts';

@@ -1,7 +1,7 @@
 /** The turn's step for the cache. state.ts has the overview. */
 
 import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
-import { evictionOf, renewUses } from '../../core/features/eviction/eviction.ts';
+import { evictionOf, renewUses } from '../../core/features/eviction/public.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';

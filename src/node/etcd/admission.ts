@@ -6,7 +6,7 @@
  */
 
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
-import { etcdSpace } from '../../core/features/etcd/share.ts';
+import { etcdSpace } from '../../core/features/etcd/public.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { CALL_WORK } from '../../core/protocol/http/state.ts';
 import { NOT_READY, USER_CHANGED } from './errors.ts';

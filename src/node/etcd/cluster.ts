@@ -1,7 +1,7 @@
 /** What etcd's clients ask about the cluster: Status, MemberList, Alarm and AuthStatus. */
 
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
-import { etcdShareOf } from '../../core/features/etcd/share.ts';
+import { etcdShareOf } from '../../core/features/etcd/public.ts';
 import { allMembers } from '../../core/members.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';

@@ -8,7 +8,7 @@
 
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import { KIND, parseRequest, type Range } from '../../core/etcd/requests.ts';
-import { etcdSpace } from '../../core/features/etcd/share.ts';
+import { etcdSpace } from '../../core/features/etcd/public.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
 import { PROBE } from '../../core/protocol/grpc/methods.ts';

@@ -18,7 +18,7 @@ import { isUserName } from '../../core/access/record.ts';
 import type { User, Users } from '../../core/access/users.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
+import { etcdOf } from '../../core/features/etcd/public.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';

@@ -11,7 +11,7 @@
 import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import { KIND, type Request } from '../../core/etcd/requests.ts';
-import { EtcdRead } from '../../core/features/etcd/read.ts';
+import { EtcdRead } from '../../core/features/etcd/public.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { Barrier } from '../feeds/barrier.ts';
 import { stampOf } from '../replication/log-clock.ts';

@@ -17,7 +17,7 @@ import type { User } from '../../core/access/users.ts';
 import type { Job } from '../../core/budget/job.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import type { FilePart } from '../../core/etcd/file/writer.ts';
-import { FrozenKeys } from '../../core/features/etcd/frozen.ts';
+import { FrozenKeys } from '../../core/features/etcd/public.ts';
 import { type Call, OK, unimplemented } from '../../core/protocol/grpc/call.ts';
 import type { EtcdFileEvent, EtcdFilesPort, FileCaller } from '../../ports/etcd-files.ts';
 import { refuseAtLimit } from './limits.ts';

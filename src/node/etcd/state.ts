@@ -22,8 +22,7 @@
 import type { User } from '../../core/access/users.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { EtcdError } from '../../core/etcd/errors.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
-import type { EtcdSpace } from '../../core/features/etcd/space.ts';
+import { type EtcdSpace, etcdOf } from '../../core/features/etcd/public.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import type { Group } from '../group.ts';
 import type { WaitingCall } from './admission.ts';

@@ -13,7 +13,7 @@ import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { encodeEtcdCommand, errorOfResult } from '../../core/etcd/command.ts';
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import { KIND, type Request } from '../../core/etcd/requests.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
+import { etcdOf } from '../../core/features/etcd/public.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION } from '../../core/types.ts';
 import { isClosing } from '../common.ts';

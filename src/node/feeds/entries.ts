@@ -13,7 +13,7 @@ import { readCatalog } from '../../core/engine/catalog.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { readClasses } from '../../core/event-classes.ts';
-import { NOTIFICATIONS_RECORD } from '../../core/features/settings/notifications.ts';
+import { NOTIFICATIONS_RECORD } from '../../core/features/settings/public.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';

@@ -10,7 +10,7 @@
  */
 
 import { groupId, NOBODY } from '../../base/units.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
 import { MESSAGE_OVERHEAD_BYTES } from '../../core/protocol/http/limits.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { DURABILITIES } from '../../core/settings.ts';

@@ -14,7 +14,7 @@ import {
   adoptedRevision,
   librariesRevision,
   storedLibraries,
-} from '../../core/features/scripts/stored-libraries.ts';
+} from '../../core/features/scripts/public.ts';
 import { includesMember } from '../../core/members.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { isChangePending } from '../../core/raft/membership.ts';

@@ -25,8 +25,11 @@ import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { marginOf } from '../../core/engine/quota/margin-size.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
-import type { MarkedJobs, TakenJob } from '../../core/features/redelivery/marks.ts';
+import {
+  heldPopsOf,
+  type MarkedJobs,
+  type TakenJob,
+} from '../../core/features/redelivery/public.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';

@@ -10,7 +10,7 @@ import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
 import { addOrigin, ORIGIN_BYTES, ORIGINS_MAX } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';

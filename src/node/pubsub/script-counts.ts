@@ -17,11 +17,7 @@ import { CONDITION_BYTES, CONDITION_KIND, withCondition } from '../../core/comma
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import {
-  COUNTED,
-  ROW_HEAD_BYTES,
-  SubscriberCounts,
-} from '../../core/features/pubsub/subscriber-counts.ts';
+import { COUNTED, ROW_HEAD_BYTES, SubscriberCounts } from '../../core/features/pubsub/public.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import { TX_BYTES_MAX } from '../../core/transaction.ts';

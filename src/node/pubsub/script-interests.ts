@@ -3,12 +3,13 @@
 import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Command } from '../../core/commands/row.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { SHA_BYTES, SOURCE_BYTES_MAX } from '../../core/features/scripts/forms.ts';
-import { loadedSource } from '../../core/features/scripts/library.ts';
 import {
   librariesRevision,
+  loadedSource,
+  SHA_BYTES,
+  SOURCE_BYTES_MAX,
   storedLibraries,
-} from '../../core/features/scripts/stored-libraries.ts';
+} from '../../core/features/scripts/public.ts';
 import { type Interest, interestOf, UNKNOWN_SOURCE } from './script-sources.ts';
 
 const SOURCES_KEPT = 256;

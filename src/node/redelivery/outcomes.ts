@@ -1,8 +1,11 @@
 /** What a pop's result says about it, and what a reset after its reply says about its job. */
 import { isHeldResult } from '../../core/commands/result-reader.ts';
-import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
-import { checksumOf, resettersOf } from '../../core/features/redelivery/returned-jobs.ts';
-import { jobIn } from '../../core/features/redelivery/taken-jobs.ts';
+import {
+  checksumOf,
+  heldPopsOf,
+  jobIn,
+  resettersOf,
+} from '../../core/features/redelivery/public.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';

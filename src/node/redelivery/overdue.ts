@@ -10,9 +10,12 @@
  */
 import type { Term } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { forEachHeld, heldElements } from '../../core/features/redelivery/draft-pops.ts';
-import { HOLDER_BYTES } from '../../core/features/redelivery/held-pop.ts';
-import { TICKETS_MAX } from '../../core/features/redelivery/table.ts';
+import {
+  forEachHeld,
+  HOLDER_BYTES,
+  heldElements,
+  TICKETS_MAX,
+} from '../../core/features/redelivery/public.ts';
 import type { Group } from '../group.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import type { RedeliveryView } from './view.ts';

@@ -14,14 +14,14 @@ import { type LogIndex, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
-import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import {
   cutIntoParts,
   DATABASE_AT,
+  heldPopsOf,
   revisionOfHeldPop,
   TICKET_BYTES,
-} from '../../core/features/redelivery/held-pop.ts';
-import { TICKETS_MAX } from '../../core/features/redelivery/table.ts';
+  TICKETS_MAX,
+} from '../../core/features/redelivery/public.ts';
 import { RespReader, textOf } from '../../core/protocol/resp/client.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';

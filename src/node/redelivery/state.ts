@@ -9,8 +9,12 @@
  */
 import { InvariantViolation } from '../../base/assert.ts';
 import { NEVER } from '../../base/units.ts';
-import type { HeldKeys, PopCommand } from '../../core/features/redelivery/held-keys.ts';
-import { type ReturnedJob, ReturnedJobs } from '../../core/features/redelivery/returned-jobs.ts';
+import {
+  type HeldKeys,
+  type PopCommand,
+  type ReturnedJob,
+  ReturnedJobs,
+} from '../../core/features/redelivery/public.ts';
 import { ResettingClients } from '../clients/resetting-clients.ts';
 import type { Group } from '../group.ts';
 import type { Route } from '../route.ts';

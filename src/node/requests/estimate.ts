@@ -20,14 +20,14 @@ import {
 } from '../../core/commands/row.ts';
 import { peekCollection } from '../../core/engine/collections/peek.ts';
 import { LARGE_BYTES } from '../../core/engine/table/large-keys.ts';
-import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/range.ts';
+import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/public.ts';
 import {
   coversKey,
   type Definition,
   isIndexable,
   NAME_BYTES_MAX,
-} from '../../core/features/search/definitions/definition.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
+  searchOf,
+} from '../../core/features/search/public.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';

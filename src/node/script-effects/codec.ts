@@ -2,7 +2,7 @@
 
 import { getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import { entryHeaderCrc, entryIndex, entryTerm } from '../../core/entry.ts';
-import { areWellFormed, ENTRY_EFFECTS_BYTES_MAX } from '../../core/features/scripts/effects.ts';
+import { areWellFormed, ENTRY_EFFECTS_BYTES_MAX } from '../../core/features/scripts/public.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { EffectsRecord } from '../group-state/log-progress.ts';
 

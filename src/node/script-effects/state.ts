@@ -6,7 +6,7 @@
  * Records only save work. They are in no log, and a replica without one runs the scripts itself.
  */
 
-import { EntryEffects } from '../../core/features/scripts/entry-effects.ts';
+import { EntryEffects } from '../../core/features/scripts/public.ts';
 import type { Progress } from '../../core/raft/state.ts';
 
 /** The bytes of the records that a follower was sent since it last showed that its link is moving. */

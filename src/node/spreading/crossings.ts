@@ -9,9 +9,8 @@
 
 import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
-import type { ScriptObserver } from '../../core/features/scripts/services.ts';
-import { indexNameIn } from '../../core/features/search/definitions/rows.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
+import type { ScriptObserver } from '../../core/features/scripts/public.ts';
+import { indexNameIn, searchOf } from '../../core/features/search/public.ts';
 import type {
   Crossing,
   CrossingCounter,

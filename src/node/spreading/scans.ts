@@ -14,7 +14,7 @@ import type { GroupId } from '../../base/units.ts';
 import { readCursor } from '../../core/commands/cursors.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { scannedPrefix } from '../../core/features/keys/scans.ts';
+import { scannedPrefix } from '../../core/features/keys/public.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
 import { commandOf, type RoutedRequest } from '../group-state/batch.ts';

@@ -10,7 +10,7 @@ import type { GroupId } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
-import { loadedSource } from '../../core/features/scripts/library.ts';
+import { loadedSource } from '../../core/features/scripts/public.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { commandOf, type RoutedRequest } from '../group-state/batch.ts';

@@ -6,7 +6,7 @@ import type { GroupId } from '../../base/units.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { lastKey } from '../../core/commands/row.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { mergeOf } from '../../core/features/ranges/merge.ts';
+import { mergeOf } from '../../core/features/ranges/public.ts';
 import { TX, TX_ROW_BYTES } from '../../core/transaction.ts';
 import { STATUS } from '../../core/types.ts';
 import { commandOf, type RoutedRequest } from '../group-state/batch.ts';

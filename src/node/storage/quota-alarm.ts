@@ -8,10 +8,9 @@
 
 import type { QuotaRefusal } from '../../core/engine/quota/refusals.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
-import { FULL_BYTES } from '../../core/features/etcd/space.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
-import { fillOf } from '../../core/features/eviction/fill.ts';
+import { etcdOf, FULL_BYTES } from '../../core/features/etcd/public.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
+import { fillOf } from './fill.ts';
 import type { StorageView } from './view.ts';
 
 /** A refusal is remembered at least this long, so that the log and the metrics see it. */

@@ -26,7 +26,7 @@ import { isClosed } from '../../core/engine/fence.ts';
 import { MARGIN_BYTES_MAX, marginOf } from '../../core/engine/quota/margin-size.ts';
 import { logicalBytes, pinnedBytes } from '../../core/engine/totals.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
-import { hasSearchWork } from '../../core/features/search/index/background.ts';
+import { hasSearchWork } from '../../core/features/search/public.ts';
 import { sameMember } from '../../core/members.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';

@@ -12,7 +12,7 @@ import { logIndex } from '../../base/units.ts';
 import { storeCommand } from '../../core/apply/table.ts';
 import { operationAt, sizeAt } from '../../core/command.ts';
 import { ENTRY_KIND, entryKind } from '../../core/entry.ts';
-import { forEachEffect } from '../../core/features/scripts/effects.ts';
+import { forEachEffect } from '../../core/features/scripts/public.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
 import type { Connection } from '../clients/connection.ts';
 import { type Group, isLeading } from '../group.ts';

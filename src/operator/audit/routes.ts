@@ -1,7 +1,7 @@
 /** /api/v1/audit reads the audit trail, and /api/v1/delete-matching deletes by pattern. */
 import { readTrail } from '../../client/trail.ts';
+import { RECORDS_MAX } from '../../core/access/audit-record.ts';
 import { isKind, KINDS } from '../../core/commands/audit.ts';
-import { RECORDS_MAX } from '../../core/features/audit/record.ts';
 import { clientAddressOf } from '../../core/roster/record.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { NodeFacts } from '../../runtime/node-facts.ts';

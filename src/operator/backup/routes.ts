@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type GroupId, logIndex } from '../../base/units.ts';
 import { valueText } from '../../core/engine/cold/damage.ts';
 import { coldBytes, storedBytes } from '../../core/engine/totals.ts';
-import { incompletenessOf, keysByApiOf } from '../../core/features/follow/completeness.ts';
+import { incompletenessOf, keysByApiOf } from '../../core/features/follow/public.ts';
 import { type Evidence, evidenceAt, verdictOn } from '../../core/lineage.ts';
 import { isConfirmed } from '../../core/raft/lease.ts';
 import { lastIndex, stampAt, termAt } from '../../core/raft/log.ts';

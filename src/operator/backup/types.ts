@@ -1,6 +1,6 @@
 /** What the routes of backups and `kv backup` share. docs/reference/api.md describes them. */
 
-import type { Incompleteness, KeysByApi } from '../../core/features/follow/completeness.ts';
+import type { Incompleteness, KeysByApi } from '../../core/features/follow/public.ts';
 import type { Evidence } from '../../core/lineage.ts';
 
 export const BACKUP_PATH = '/api/v1/backup';

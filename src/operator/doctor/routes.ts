@@ -7,7 +7,7 @@
 
 import { addressText } from '../../client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
-import { waitingRebuild } from '../../core/features/search/index/background.ts';
+import { waitingRebuild } from '../../core/features/search/public.ts';
 import { fillingGroups, settingsOf } from '../../runtime/catalog.ts';
 import type { StatusFacts } from '../facts.ts';
 import { groupsView } from '../groups/view.ts';

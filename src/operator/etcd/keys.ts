@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { fetchWhole } from '../../client/http-request.ts';
 import { ETCD_ERROR, GRPC } from '../../core/etcd/errors.ts';
-import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
+import { boundsOf } from '../../core/features/ranges/public.ts';
 import { type Answer, json, MISSING, malformed, refusal, unavailable } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { Exchange } from '../http/route.ts';

@@ -2,7 +2,7 @@
 
 export interface GroupFill {
   readonly group: number;
-  /** core/features/eviction/fill.ts defines these two. */
+  /** node/storage/fill.ts defines these two. */
   readonly pinnedBytes: number;
   readonly limitBytes: number;
   readonly ratio: number;

@@ -2,8 +2,8 @@
 
 import type { StoreState } from '../../core/engine/state.ts';
 import { clientKeys } from '../../core/engine/totals.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
-import { type Fill, fillOf } from '../../core/features/eviction/fill.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
+import { type Fill, fillOf } from '../../node/storage/fill.ts';
 import { hasSeveralGroups, replicasWithKeys } from '../../runtime/catalog.ts';
 import type { Replicas } from '../../runtime/node-facts.ts';
 import { listText } from '../groups/texts.ts';

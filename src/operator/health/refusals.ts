@@ -4,8 +4,8 @@
  * such as a lost quorum.
  */
 
-import { FULL_BYTES } from '../../core/features/etcd/space.ts';
-import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { FULL_BYTES } from '../../core/features/etcd/public.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import {

@@ -10,7 +10,7 @@ import {
   readRange,
   removeIndex,
 } from '../../client/ranges.ts';
-import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
+import { boundsOf } from '../../core/features/ranges/public.ts';
 import { type Answer, DONE, json, malformed, refusal } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { KeyExchange } from './keys.ts';

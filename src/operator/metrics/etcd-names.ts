@@ -9,7 +9,7 @@
 import type { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { logicalBytes } from '../../core/engine/totals.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
+import { etcdOf } from '../../core/features/etcd/public.ts';
 import { ETCD_VERSION, METHODS, type Method } from '../../core/protocol/grpc/methods.ts';
 import { catalogOf, etcdSpaceOf } from '../../runtime/catalog.ts';
 import type { PeerLink } from '../../runtime/peers/link.ts';

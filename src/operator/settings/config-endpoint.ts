@@ -22,7 +22,7 @@ import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { fieldsIn } from '../../base/json.ts';
 import { NOBODY, type Term } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { checkRequest } from '../../core/features/settings/general.ts';
+import { checkRequest } from '../../core/features/settings/public.ts';
 import { signed } from '../../core/protocol/authors.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { lastIndex } from '../../core/raft/log.ts';

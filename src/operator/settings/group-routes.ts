@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Failure, failure } from '../../base/errors.ts';
-import { wordsToSet } from '../../core/features/settings/general.ts';
+import { wordsToSet } from '../../core/features/settings/public.ts';
 import { isNamedKey, isSameValue } from '../../core/named-settings.ts';
 import { isCommitHeld } from '../../core/raft/commit.ts';
 import { valuesIn } from '../../core/setting-stores.ts';

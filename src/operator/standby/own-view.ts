@@ -2,10 +2,13 @@
 
 import { attempt } from '../../base/attempt.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
-import { incompletenessOf } from '../../core/features/follow/completeness.ts';
-import { followRecordOf, isFenced } from '../../core/features/follow/fence.ts';
-import { REPORT_RECORD } from '../../core/features/follow/phases.ts';
-import { readFollowReport } from '../../core/features/follow/standby.ts';
+import {
+  followRecordOf,
+  incompletenessOf,
+  isFenced,
+  REPORT_RECORD,
+  readFollowReport,
+} from '../../core/features/follow/public.ts';
 import { hasDiverged } from '../../core/switch-over/history.ts';
 import { marksIn, obstaclesIn } from '../../core/switch-over/marks.ts';
 import { catalogOf } from '../../runtime/catalog.ts';

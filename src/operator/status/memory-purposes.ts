@@ -9,7 +9,7 @@ import { getHeapStatistics } from 'node:v8';
 import { sumOf } from '../../base/lists.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { storeFootprint } from '../../core/engine/table/footprint.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
+import { searchOf } from '../../core/features/search/public.ts';
 import { logMemoryBytes } from '../../node/entries/unload.ts';
 import type { MemoryFacts } from '../facts.ts';
 import type { MemoryByPurpose } from './types.ts';

@@ -3,8 +3,8 @@
 import type { Distribution } from '../../base/histograms/distribution.ts';
 import { sum } from '../../base/lists.ts';
 import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
-import { cacheOf } from '../../core/features/eviction/eviction.ts';
-import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
+import { cacheOf } from '../../core/features/eviction/public.ts';
+import { heldElements, heldPopsOf } from '../../core/features/redelivery/public.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { capacityOf } from '../../node/admin/capacity.ts';

@@ -1,8 +1,7 @@
 /** What the search indexes of some groups take. It needs no walk, so it is exact in every page. */
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { IndexTree } from '../../core/features/search/index/index-tree.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
+import { IndexTree, searchOf } from '../../core/features/search/public.ts';
 import { encodeKey } from '../http/key-text.ts';
 import { type IndexUsage, LARGEST_MAX, NAME_BYTES_MAX } from './types.ts';
 

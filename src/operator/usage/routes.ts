@@ -7,7 +7,7 @@
  */
 import { ACCESS, EVERY_DATABASE } from '../../core/access/rights.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
+import { searchOf } from '../../core/features/search/public.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { HostsView } from '../../node/membership/view.ts';

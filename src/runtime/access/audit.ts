@@ -1,7 +1,7 @@
 /** Logs failed logins, refusals, closed clients, changes of users and the audit trail. */
 import { changeOf } from '../../client/trail.ts';
+import type { TrailRecord } from '../../core/access/audit-record.ts';
 import type { AccessEvent } from '../../core/access/events.ts';
-import type { TrailRecord } from '../../core/features/audit/record.ts';
 import type { ClientLimit, CloseCause, ClosedClient } from '../../ports/access.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { KeyLookup } from '../../base/key-lookup.ts';
-import type { BitKernels } from '../../core/features/strings/kernels.ts';
+import type { BitKernels } from '../../core/features/strings/public.ts';
 import type { NetBinding } from './net-binding.ts';
 import type { NativeTlsSettings } from './tls.ts';
 

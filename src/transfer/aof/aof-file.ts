@@ -1,9 +1,7 @@
 /** One append-only file: perhaps a snapshot in RDB's format, and then commands. */
 
 import type { FileHandle } from 'node:fs/promises';
-import { whyRounded } from '../../core/features/json/rounding.ts';
-import type { Change } from '../../core/features/replayed/stream-words.ts';
-import { dependsOnJsonModule } from '../../core/features/replayed/stream-words.ts';
+import { whyRounded } from '../../core/features/json/public.ts';
 import { countText, sizeText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
 import { Content } from '../files/content.ts';
@@ -14,6 +12,8 @@ import { loadSnapshot } from '../follow/snapshot.ts';
 import { StreamFault, type Unit } from '../follow/units.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import { RdbFile } from '../rdb/rdb-file.ts';
+import type { Change } from '../replayed/stream-words.ts';
+import { dependsOnJsonModule } from '../replayed/stream-words.ts';
 import { demandKeys } from '../safety/second-check.ts';
 
 const START_BYTES = 64;

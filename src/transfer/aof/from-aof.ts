@@ -6,7 +6,7 @@
  */
 
 import { EXIT } from '../../base/exit.ts';
-import { AOF_IMPORTER } from '../../core/features/follow/owners.ts';
+import { AOF_IMPORTER } from '../../core/features/follow/public.ts';
 import { countText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
 import { demandWhole, TransferFailure } from '../failure.ts';

@@ -22,9 +22,7 @@ import {
 } from '../../core/etcd/file/format.ts';
 import { addRow, cellOf, newRows, type Rows } from '../../core/etcd/file/listing.ts';
 import { intTag, ProtoReader } from '../../core/etcd/protobuf.ts';
-import type { KeyValue } from '../../core/features/etcd/changes.ts';
-import type { EtcdLease } from '../../core/features/etcd/copied.ts';
-import { LEASE_ID_BYTES } from '../../core/features/etcd/records.ts';
+import { type EtcdLease, type KeyValue, LEASE_ID_BYTES } from '../../core/features/etcd/public.ts';
 import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { fieldsOf } from '../etcd/keys.ts';

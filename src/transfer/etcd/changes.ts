@@ -6,7 +6,7 @@
  */
 import { EXIT } from '../../base/exit.ts';
 import { GRPC } from '../../core/etcd/errors.ts';
-import { stampOf } from '../../core/features/etcd/copy.ts';
+import { stampOf } from '../../core/features/etcd/public.ts';
 import type { Message } from '../../core/protocol/grpc/messages.ts';
 import { TransferFailure } from '../failure.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';

@@ -1,7 +1,6 @@
 /** Tells what a move from an etcd would bring along, and what not. It needs no cluster. */
 import { REQUEST_BYTES_MAX } from '../../core/etcd/checks.ts';
-import { storedBytesMax } from '../../core/features/etcd/changes.ts';
-import { GRANT_BYTES } from '../../core/features/etcd/leases.ts';
+import { GRANT_BYTES, storedBytesMax } from '../../core/features/etcd/public.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import { ETCD_DEFAULT_QUOTA_BYTES, quotaForEtcd } from '../carried-settings.ts';

@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { stampOf } from '../../core/features/etcd/copy.ts';
+import { stampOf } from '../../core/features/etcd/public.ts';
 import { isFollowing } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';

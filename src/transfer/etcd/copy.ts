@@ -7,7 +7,7 @@
  *    target has a state of the source once the events have reached the last page's revision.
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { stampOf } from '../../core/features/etcd/copy.ts';
+import { stampOf } from '../../core/features/etcd/public.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import type { Fence } from '../follow/fence.ts';
 import { Changes, isDelete } from './changes.ts';

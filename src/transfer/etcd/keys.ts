@@ -1,6 +1,6 @@
 /** Reads the keys of an etcd. Names have one character for each byte, so they sort as in etcd. */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import type { KeyValue } from '../../core/features/etcd/public.ts';
 import type { Message } from '../../core/protocol/grpc/messages.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
 import { TOO_LARGE } from './grpc-channel.ts';

@@ -4,7 +4,7 @@
  * No lease ends while the target follows, so its time matters only at the cut-over. The importer
  * always writes the whole TTL. So a late write of the importer never shortens what a cut-over has set.
  */
-import { type EtcdLease, UNKNOWN_TTL_SECONDS } from '../../core/features/etcd/copied.ts';
+import { type EtcdLease, UNKNOWN_TTL_SECONDS } from '../../core/features/etcd/public.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import type { Fence } from '../follow/fence.ts';
 import type { EtcdClient } from './client.ts';

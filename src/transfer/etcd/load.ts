@@ -1,8 +1,7 @@
 /** Loads one state of an etcd into an empty cluster: its keys with their numbers, its leases and its revision. */
 
 import { EXIT } from '../../base/exit.ts';
-import type { KeyValue } from '../../core/features/etcd/changes.ts';
-import type { EtcdLease } from '../../core/features/etcd/copied.ts';
+import type { EtcdLease, KeyValue } from '../../core/features/etcd/public.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';

@@ -2,12 +2,15 @@
 
 import { EXIT } from '../../base/exit.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import type { KeyValue } from '../../core/features/etcd/changes.ts';
-import type { CopyQuery, EtcdLease } from '../../core/features/etcd/copied.ts';
-import { STAMPS_MAX } from '../../core/features/etcd/copied.ts';
-import { NO_ROOM } from '../../core/features/etcd/restore.ts';
-import { stampsIn } from '../../core/features/etcd/standby.ts';
-import { isValidKey } from '../../core/features/follow/backup.ts';
+import {
+  type CopyQuery,
+  type EtcdLease,
+  type KeyValue,
+  NO_ROOM,
+  STAMPS_MAX,
+  stampsIn,
+} from '../../core/features/etcd/public.ts';
+import { isValidKey } from '../../core/features/follow/public.ts';
 import type { Stamps } from '../../core/features/holding.ts';
 import type { Words } from '../../core/features/talk.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';

@@ -1,7 +1,7 @@
 /** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
 
 import { Glob } from '../../base/glob.ts';
-import type { Declaration } from '../../core/features/search/declarations.ts';
+import type { Declaration } from '../../core/features/search/public.ts';
 import { countText, sizeText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
 import { listKey } from '../listed-gaps.ts';

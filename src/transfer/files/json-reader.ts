@@ -4,7 +4,7 @@ import { dataTypeNamed, KEY_TYPE_NAMES, typeName } from '../../core/apply/data-t
 import { DATA_TYPES } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { DataType } from '../../core/features/data-type.ts';
-import type { Declaration } from '../../core/features/search/declarations.ts';
+import type { Declaration } from '../../core/features/search/public.ts';
 import { isOneValue, type KeyType, type Part, whyNoValue } from '../parts.ts';
 import { whyInvalid } from '../search-indexes.ts';
 import { StreamLines } from './json-stream.ts';

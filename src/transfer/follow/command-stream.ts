@@ -1,6 +1,7 @@
 /** Replays a stream of Redis commands into a cluster. */
-import type { Change } from '../../core/features/replayed/stream-words.ts';
+
 import type { Mark } from '../../core/switch-over/marks.ts';
+import type { Change } from '../replayed/stream-words.ts';
 import { route } from './routing.ts';
 import type { CommandSink } from './sink.ts';
 import { hasRenaming, withoutModuleKeys } from './skipped-keys.ts';

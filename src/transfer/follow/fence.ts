@@ -11,9 +11,12 @@ import { accessErrorOf } from '../../client/resp-login.ts';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
-import type { MovedApi } from '../../core/features/follow/phases.ts';
-import { type FollowReport, readFollowReport } from '../../core/features/follow/standby.ts';
-import { awaitBuilds, type Declaration, isIndex } from '../../core/features/search/declarations.ts';
+import {
+  type FollowReport,
+  type MovedApi,
+  readFollowReport,
+} from '../../core/features/follow/public.ts';
+import { awaitBuilds, type Declaration, isIndex } from '../../core/features/search/public.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import { type ComparisonState, comparisonIn } from '../../core/switch-over/marks.ts';

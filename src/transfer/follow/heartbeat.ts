@@ -5,7 +5,7 @@
  * every start, or that names another source, must look dead.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SOURCE_NAME_BYTES_MAX } from '../../core/features/follow/standby.ts';
+import { SOURCE_NAME_BYTES_MAX } from '../../core/features/follow/public.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, notesOn } from '../failure.ts';

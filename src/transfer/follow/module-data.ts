@@ -3,10 +3,10 @@
 import { TYPES_IN_REDIS } from '../../core/apply/data-types.ts';
 import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { type Change, isRestore, wordsOf } from '../../core/features/replayed/stream-words.ts';
 import { ENCODING } from '../../core/rdb/format.ts';
 import { moduleIdIn, moduleNameOf } from '../../core/rdb/modules.ts';
 import { argumentsOf } from '../batcher.ts';
+import { type Change, isRestore, wordsOf } from '../replayed/stream-words.ts';
 
 export const SKIP_FLAG = '--skip-module-data';
 export const SKIP_ADVICE = `To move without the data of modules, add ${SKIP_FLAG} to each step`;

@@ -6,18 +6,13 @@
  */
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { COMMAND, hasFlag, hasKeys, someKey } from '../../core/commands/row.ts';
-import {
-  type Effect,
-  effectsOf,
-  type KeyPlaces,
-  keyWordsOf,
-} from '../../core/features/replayed/effects.ts';
-import type { Change } from '../../core/features/replayed/stream-words.ts';
-import { groupOfIndex } from '../../core/features/search/declarations.ts';
+import { groupOfIndex } from '../../core/features/search/public.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { HOME_GROUP, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';
+import { type Effect, effectsOf, type KeyPlaces, keyWordsOf } from '../replayed/effects.ts';
+import type { Change } from '../replayed/stream-words.ts';
 import { groupFor, textsOf } from './search-commands.ts';
 import type { CommandSink } from './sink.ts';
 import { commandText, StreamFault, type Unit } from './units.ts';

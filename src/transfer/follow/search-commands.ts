@@ -10,7 +10,7 @@ import {
   groupOfIndex,
   isRemoval,
   SPANS_GROUPS,
-} from '../../core/features/search/declarations.ts';
+} from '../../core/features/search/public.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { argumentsOf } from '../batcher.ts';

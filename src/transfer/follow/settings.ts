@@ -1,9 +1,9 @@
 /** Compares the settings of a cluster with those of the cluster that it follows (ADR 0076). */
 
 import { decodeUtf8 } from '../../base/text.ts';
-import { EVICTION_SETTINGS } from '../../core/features/eviction/table.ts';
-import { isRedeliveryOff } from '../../core/features/redelivery/held-keys.ts';
-import { wordsToGet } from '../../core/features/settings/general.ts';
+import { EVICTION_SETTINGS } from '../../core/features/eviction/public.ts';
+import { isRedeliveryOff } from '../../core/features/redelivery/public.ts';
+import { wordsToGet } from '../../core/features/settings/public.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import type { RespReply } from '../../core/protocol/resp/client.ts';
 import {

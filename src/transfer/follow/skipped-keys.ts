@@ -4,9 +4,10 @@
  * The importer keeps no list of those keys, so it can resume as usual. Most commands do nothing to a
  * missing key, as DEL and PEXPIREAT. Only those that give a key a new name need care.
  */
-import { existsAfter, isRenaming } from '../../core/features/replayed/renaming.ts';
-import { type Change, targetDatabaseOf } from '../../core/features/replayed/stream-words.ts';
+
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { existsAfter, isRenaming } from '../replayed/renaming.ts';
+import { type Change, targetDatabaseOf } from '../replayed/stream-words.ts';
 import { removalOf } from './module-data.ts';
 import type { CommandSink } from './sink.ts';
 import type { Unit } from './units.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { wordsOf } from '../../core/features/replayed/stream-words.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
+import { wordsOf } from '../replayed/stream-words.ts';
 import { ModuleCommand, UnitReader } from './units.ts';
 
 const START = { source: 's', history: 'h', offset: 100, database: 3 };

@@ -8,17 +8,17 @@ import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
 import { hasLongKey } from '../../core/commands/long-keys.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
-import { asReplicaRuns } from '../../core/features/replayed/spellings.ts';
+import type { Mark } from '../../core/switch-over/marks.ts';
+import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { printable } from '../../terminal/quoting.ts';
+import { asReplicaRuns } from '../replayed/spellings.ts';
 import {
   type Change,
   controlOf,
   isMessage,
   isOfSlots,
   isRestore,
-} from '../../core/features/replayed/stream-words.ts';
-import type { Mark } from '../../core/switch-over/marks.ts';
-import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
-import { printable } from '../../terminal/quoting.ts';
+} from '../replayed/stream-words.ts';
 import { whyInvalid } from '../search-indexes.ts';
 import {
   isModuleCommand,

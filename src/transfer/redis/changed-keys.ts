@@ -8,14 +8,10 @@
  * 3. Too many keys are forgotten, and a scan of all keys takes their place.
  */
 import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
-import { keyWordsOf } from '../../core/features/replayed/effects.ts';
-import {
-  type Change,
-  statesItsResult,
-  targetDatabaseOf,
-} from '../../core/features/replayed/stream-words.ts';
 import { isFlush } from '../follow/command-stream.ts';
 import type { Unit } from '../follow/units.ts';
+import { keyWordsOf } from '../replayed/effects.ts';
+import { type Change, statesItsResult, targetDatabaseOf } from '../replayed/stream-words.ts';
 
 /** A key that changes more often would seldom be equal on both sides, so it waits. */
 const QUIET_MS = 100;

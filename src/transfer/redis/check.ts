@@ -6,13 +6,13 @@ import { codeOf } from '../../client/refusals.ts';
 import { TYPES_IN_REDIS, typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { SourcePart } from '../../core/features/gap.ts';
+import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import {
   declarationText,
   fitsRing,
   isIndex,
   SPANS_GROUPS,
-} from '../../core/features/search/declarations.ts';
-import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
+} from '../../core/features/search/public.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
 import { dataGroupCount, keyRing, type Ring } from '../../core/router/ring.ts';

@@ -10,13 +10,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
 import { addressText } from '../../client/address.ts';
 import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
-import { type Change, isMigration } from '../../core/features/replayed/stream-words.ts';
-import {
-  bytesOfWords,
-  commandsBetween,
-  stalledText,
-} from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
+import { bytesOfWords, commandsBetween, stalledText } from '../../core/features/search/public.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText, sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -39,6 +34,7 @@ import {
   type Unit,
 } from '../follow/units.ts';
 import { RdbFile, SlotWasMoving } from '../rdb/rdb-file.ts';
+import { type Change, isMigration } from '../replayed/stream-words.ts';
 import { type Counts, totalOf } from '../safety/counts.ts';
 import { guardDeletion } from '../safety/guard.ts';
 import { demandKeys } from '../safety/second-check.ts';

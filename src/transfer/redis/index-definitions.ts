@@ -5,8 +5,8 @@
  */
 import { codeOf } from '../../client/refusals.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { type Declaration, declarationsIn } from '../../core/features/search/declarations.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
+import { type Declaration, declarationsIn } from '../../core/features/search/public.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import type { Account } from '../account.ts';

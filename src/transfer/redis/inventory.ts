@@ -1,6 +1,6 @@
 /** What a plain import finds in a running Redis before it copies: masters, databases and search indexes. */
 import type { Address } from '../../client/address.ts';
-import type { Declaration } from '../../core/features/search/declarations.ts';
+import type { Declaration } from '../../core/features/search/public.ts';
 import type { Account } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
 import { sendingTo } from '../search-indexes.ts';

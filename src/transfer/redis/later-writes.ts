@@ -2,9 +2,10 @@
  * Tells whether clients have written to a Redis since a cut-over. Its offset alone cannot: that also grows
  * with each PING to a replica, and with each key that expires. So this reads the replication backlog.
  */
-import type { Change } from '../../core/features/replayed/stream-words.ts';
+
 import type { Mark, Marks } from '../../core/switch-over/marks.ts';
 import { StreamFault, UnitReader } from '../follow/units.ts';
+import type { Change } from '../replayed/stream-words.ts';
 import type { Master, RedisOrigin } from './origin.ts';
 import { ReplicaLink } from './replica-link.ts';
 import { infoIn } from './survey.ts';

@@ -7,14 +7,10 @@
  */
 
 import { storeCommand } from '../../core/apply/table.ts';
-import {
-  type Change,
-  expiringKeyOf,
-  targetDatabaseOf,
-} from '../../core/features/replayed/stream-words.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { argumentsOf } from '../batcher.ts';
 import { copiesOf, type Unit } from '../follow/units.ts';
+import { type Change, expiringKeyOf, targetDatabaseOf } from '../replayed/stream-words.ts';
 import type { Source } from './source.ts';
 
 const [MISSING, LASTING] = [-2n, -1n];

@@ -3,8 +3,9 @@
  *
  * Such an import loses a key's value only if it was written after the cut-over, and Redis has another.
  */
+
+import { decodeRecord, RECORDS_MAX } from '../../core/access/audit-record.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { decodeRecord, RECORDS_MAX } from '../../core/features/audit/record.ts';
 import { type GroupStatus, isEnded, marksOf } from '../../core/switch-over/status.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../connection.ts';

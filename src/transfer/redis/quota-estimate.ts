@@ -5,7 +5,7 @@ import { CELL_OVERHEAD_BYTES, type CollectionType } from '../../core/commands/co
 import { HASH, LIST, SET, STREAM, ZSET } from '../../core/commands/value-types.ts';
 import { SMALL, SMALL_HASH } from '../../core/engine/collections/open-collection.ts';
 import { cellOverheadOf, discountOf } from '../../core/engine/collections/quota.ts';
-import { SCORE_BYTES } from '../../core/features/zsets/scores.ts';
+import { SCORE_BYTES } from '../../core/features/zsets/public.ts';
 import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';
 
 const TYPES: Readonly<Record<string, CollectionType>> = {

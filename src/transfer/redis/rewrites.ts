@@ -1,12 +1,6 @@
 /** Reads keys from Redis again, where replaying its commands would not give, or has not given, the same value. */
 import { storeCommand } from '../../core/apply/table.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { keyWordsOf } from '../../core/features/replayed/effects.ts';
-import {
-  type Change,
-  createsDocument,
-  dependsOnJsonModule,
-} from '../../core/features/replayed/stream-words.ts';
 import type { Words } from '../../core/features/talk.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
@@ -18,6 +12,8 @@ import { copiesOf, type Unit } from '../follow/units.ts';
 import { KeyChanged } from '../pages.ts';
 import type { Part } from '../parts.ts';
 import { CHANGED, type Expiry, type KeyReader } from '../reader.ts';
+import { keyWordsOf } from '../replayed/effects.ts';
+import { type Change, createsDocument, dependsOnJsonModule } from '../replayed/stream-words.ts';
 import { refusalOf } from './advice.ts';
 import type { Source } from './source.ts';
 

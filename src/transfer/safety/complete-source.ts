@@ -2,11 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { codeOf } from '../../client/refusals.ts';
 import {
+  type FollowRecord,
   INCOMPLETE,
   type Incompleteness,
   incompletenessOfMove,
-} from '../../core/features/follow/completeness.ts';
-import type { FollowRecord } from '../../core/features/follow/phases.ts';
+} from '../../core/features/follow/public.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { fieldsIn } from '../../core/switch-over/status.ts';
 import type { ClusterConnection } from '../connection.ts';

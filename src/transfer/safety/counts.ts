@@ -7,8 +7,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AccessError } from '../../client/access.ts';
-import { STAMPS_MAX } from '../../core/features/etcd/copied.ts';
-import { etcdScanOf, stampsIn } from '../../core/features/etcd/standby.ts';
+import { etcdScanOf, STAMPS_MAX, stampsIn } from '../../core/features/etcd/public.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Fence } from '../follow/fence.ts';

@@ -6,7 +6,7 @@ import { EXIT } from '../../base/exit.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { logicalBytes } from '../../core/engine/totals.ts';
-import { ceilingUnder } from '../../core/features/eviction/eviction.ts';
+import { ceilingUnder } from '../../core/features/eviction/public.ts';
 import { dataGroupCount, type Ring } from '../../core/router/ring.ts';
 import { quotaMaxAt } from '../../core/settings.ts';
 import { HOME_GROUP } from '../../core/types.ts';

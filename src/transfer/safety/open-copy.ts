@@ -19,7 +19,7 @@ import { accessErrorOf } from '../../client/resp-login.ts';
 import { accountIn, isAdmin, isClosedByEtcd } from '../../core/access/in-force.ts';
 import { DEFAULT_USER, nameIn, readLine } from '../../core/access/record.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { readFollowReport, SOURCE_NAME_BYTES_MAX } from '../../core/features/follow/standby.ts';
+import { readFollowReport, SOURCE_NAME_BYTES_MAX } from '../../core/features/follow/public.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { fieldsIn } from '../../core/switch-over/status.ts';
 import { stateFolder } from '../../terminal/home.ts';

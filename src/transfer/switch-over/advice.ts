@@ -2,7 +2,7 @@
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
-import type { MovedApi } from '../../core/features/follow/phases.ts';
+import type { MovedApi } from '../../core/features/follow/public.ts';
 import { withTarget } from '../../terminal/advice.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 

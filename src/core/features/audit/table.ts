@@ -1,11 +1,11 @@
 /** The commands that read the audit trail, and record actions that have no command of their own. */
 
+import { counterName, RECORDS_MAX, slotName } from '../../access/audit-record.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { type Audit, isKind, KINDS, type Kind, WORD_BYTES_MAX } from '../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../../commands/row.ts';
-import { counterName, RECORDS_MAX, slotName } from './record.ts';
 
 const NO_KIND = `ERR a kind is one of ${KINDS.join(', ')}`;
 

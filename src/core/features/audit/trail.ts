@@ -7,6 +7,14 @@
  */
 
 import { encodeUtf8 } from '../../../base/text.ts';
+import {
+  counterName,
+  decodeAuthor,
+  encodeRecord,
+  RECORDS_MAX,
+  slotName,
+  type TrailRecord,
+} from '../../access/audit-record.ts';
 import { authorEnd, COMMAND_FLAG } from '../../command.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { type Action, clipped, firstWords } from '../../commands/audit.ts';
@@ -18,14 +26,6 @@ import { isNamedKey, NAMED_SETTINGS } from '../../named-settings.ts';
 import type { ResultLane } from '../../results.ts';
 import { plainText } from '../../setting-kinds.ts';
 import type { SettingChange } from '../../settings.ts';
-import {
-  counterName,
-  decodeAuthor,
-  encodeRecord,
-  RECORDS_MAX,
-  slotName,
-  type TrailRecord,
-} from './record.ts';
 
 const NONE = new Uint8Array(0);
 const ERROR_REPLY = 0x2d;

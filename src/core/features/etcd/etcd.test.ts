@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { GroupId, LogIndex, Millis, Term } from '../../../base/units.ts';
+import { fillOf } from '../../../node/storage/fill.ts';
 import { checkWholeStore } from '../../apply/check.ts';
 import { store } from '../../apply/step.ts';
 import {
@@ -21,7 +22,6 @@ import { ProtoReader } from '../../etcd/protobuf.ts';
 import { KIND, parseRequest } from '../../etcd/requests.ts';
 import { type Call, call, encode, put, range, remove, txn } from '../../etcd/testing/calls.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
-import { fillOf } from '../eviction/fill.ts';
 import { hasHistoryWork } from './compaction.ts';
 import { EtcdRead } from './read.ts';
 import { etcdOf, etcdSpace } from './share.ts';

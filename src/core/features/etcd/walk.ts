@@ -9,7 +9,7 @@ import type { Job } from '../../budget/job.ts';
 import type { Span } from '../../commands/collection.ts';
 import { isInRange, type KeyRange } from '../../etcd/requests.ts';
 import { LIST, type Names } from './names.ts';
-import type { Reply } from './reply.ts';
+import { Reply } from './reply.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
 
@@ -59,6 +59,12 @@ export function* walkKeys(
     names = new MergedNames(space, rest, revision);
   }
   return true;
+}
+
+/** Visits all keys at a revision, outside any request. */
+export function walkAllKeys(space: EtcdSpace, at: number, visit: (version: Version) => boolean) {
+  const run = { space, reply: new Reply(space, 0), pauseBytes: Infinity, present: at, oldest: at };
+  return walkKeys(run, { key: Uint8Array.of(0), end: Uint8Array.of(0) }, at, visit);
 }
 
 /** Follows `space.version` back to the revision. Returns false if the key has no version there. */

@@ -1,3 +1,8 @@
-/** What the rest of the core may use of eviction. */
-export { cacheOf, evictionOf } from './eviction.ts';
+/** What code outside this folder may use of eviction. */
+export { cacheOf, ceilingUnder, evictionOf, renewUses } from './eviction.ts';
+export { type HotCount, HotCounts } from './hot-counts.ts';
+export { Sweep } from './sweep.ts';
 export { EVICTION_SETTINGS } from './table.ts';
+export { idOf } from './use-counts.ts';
+export { UNSHARED_READS_MAX } from './uses.ts';
+export { VictimList } from './victims.ts';

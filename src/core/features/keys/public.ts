@@ -1,2 +1,10 @@
-/** What other features and the protocol may use of the commands on keys. */
-export { addScan, LONG_PATTERN, readPage, TOO_MANY_KEYS, writeKeys } from './scans.ts';
+/** What code outside this folder may use of the commands on keys. */
+export {
+  addScan,
+  fixedStart,
+  LONG_PATTERN,
+  readPage,
+  scannedPrefix,
+  TOO_MANY_KEYS,
+  writeKeys,
+} from './scans.ts';

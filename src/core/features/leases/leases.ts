@@ -44,7 +44,7 @@ const OWNER_BYTES_MAX = 256;
 const LEASE_VALUE_BYTES_MAX = 64 * 1024;
 const LEASE_MS_MAX = 2 ** 40;
 const REVISION_BYTES = 8;
-export const FIELD = { OWNER: 0, VALUE: 1 } as const;
+const FIELD = { OWNER: 0, VALUE: 1 } as const;
 
 const NO_LEASE = 'NOLEASE The lease has ended, or has another token.';
 const BAD_TIME = "ERR invalid expire time in 'lease' command";
@@ -59,12 +59,19 @@ function revisionBytes(revision: number): Span {
   return spanOf(bytes);
 }
 
-export const tokenOf = ({ meta }: Collection): number => meta.getFloat64(0, true);
+const tokenOf = ({ meta }: Collection): number => meta.getFloat64(0, true);
 
-export function fieldOf({ sequences }: Collection, field: number): Span {
+function fieldOf({ sequences }: Collection, field: number): Span {
   sequences[1]!.seek(field);
   return sequences[1]!.value;
 }
+
+/** What a tool needs to grant the same lease elsewhere. The two arrays are views of the store. */
+export const grantOf = (lease: Collection) => ({
+  owner: viewOf(fieldOf(lease, FIELD.OWNER)),
+  value: viewOf(fieldOf(lease, FIELD.VALUE)),
+  token: tokenOf(lease),
+});
 
 /** The milliseconds, or the text of an error. */
 function readTime(args: Arguments, word: number): number | string {

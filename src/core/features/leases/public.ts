@@ -1,3 +1,3 @@
-/** What the rest of the core may use of leases. */
+/** What code outside this folder may use of leases. */
 export { storedLeaseCells } from './ended-leases.ts';
-export { revisionIn } from './leases.ts';
+export { grantOf, revisionIn } from './leases.ts';

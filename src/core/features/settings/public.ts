@@ -1,4 +1,4 @@
-/** What the rest of the core may use of the commands on settings. */
+/** What code outside this folder may use of the commands on settings. */
 export {
   changingSettings,
   checkRequest,
@@ -7,4 +7,5 @@ export {
   wordsToGet,
   wordsToSet,
 } from './general.ts';
+export { NOTIFICATIONS_RECORD } from './notifications.ts';
 export { redisVersionAt } from './redis-version.ts';

@@ -1,9 +1,9 @@
-/** What other features and the protocol may use of streams. */
-export { Group, groupsOf, NEVER } from './groups.ts';
+/** What code outside this folder may use of streams. */
+export { Group, groupsOf, NEVER, NOBODY, UNKNOWN } from './groups.ts';
 export { MESSAGE_WORK } from './idempotence.ts';
-export { idIn, putIdInView } from './ids.ts';
+export { formatId, ID_BYTES, type Id, idIn, putIdInView } from './ids.ts';
 export { PENDING_WORK } from './pending.ts';
-export { Producers } from './producers.ts';
+export { messageIn, Producers } from './producers.ts';
 export { readRequest } from './reading.ts';
 export { POLICIES } from './references.ts';
 export {

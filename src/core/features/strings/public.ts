@@ -1,2 +1,4 @@
-/** What other features and the protocol may use of strings. */
+/** What code outside this folder may use of strings. */
+
+export { accelerateBits, type BitKernels } from './kernels.ts';
 export { forEachKey } from './values.ts';

@@ -1,4 +1,4 @@
-/** What other features and the protocol may use of sorted sets. */
+/** What code outside this folder may use of sorted sets. */
 export { ADDING, setScore } from './members.ts';
 export { ENDS, type End, popEvents, popFirstOf, popOne } from './pops.ts';
 export { putScore, readingWork, readLoosely, readScore, SCORE_BYTES, scoreIn } from './scores.ts';

@@ -11,7 +11,7 @@
  */
 
 import { KIND } from '../../../core/etcd/requests.ts';
-import { etcdOf, etcdShareOf } from '../../../core/features/etcd/share.ts';
+import { etcdOf, etcdShareOf } from '../../../core/features/etcd/public.ts';
 import { encodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { MEMORY, memoryLevelOf } from '../../storage/memory-room.ts';
 import { hasState } from '../readiness.ts';

@@ -8,9 +8,7 @@ import { crc32c } from '../../../base/crc32c.ts';
 import { ACCESS } from '../../../core/access/rights.ts';
 import type { Job } from '../../../core/budget/job.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../core/etcd/errors.ts';
-import { Reply } from '../../../core/features/etcd/reply.ts';
-import type { EtcdSpace } from '../../../core/features/etcd/space.ts';
-import { walkKeys } from '../../../core/features/etcd/walk.ts';
+import { type EtcdSpace, walkAllKeys } from '../../../core/features/etcd/public.ts';
 import { decodeMessage, encodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { deny } from '../logins.ts';
 import type { ReadJob } from '../reads.ts';
@@ -18,7 +16,6 @@ import { answer } from '../replies.ts';
 import { allowsAllKeys } from '../rights.ts';
 import { type Caller, type Done, type EtcdNode, spaceOf } from '../state.ts';
 
-const ALL_KEYS = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
 const STARTS_MAX = 8;
 const NEVER_COMPACTED = -1;
 
@@ -63,11 +60,8 @@ class KeyHash implements ReadJob {
 
   #walk(): Job<boolean> {
     const space = this.#space;
-    const present = this.#hashed;
-    const pauseBytes = Number.POSITIVE_INFINITY;
-    const run = { space, reply: new Reply(space, 0), pauseBytes, present, oldest: present };
     this.#hash = 0;
-    return walkKeys(run, ALL_KEYS, present, ({ bytes, at, end }) => {
+    return walkAllKeys(space, this.#hashed, ({ bytes, at, end }) => {
       this.#hash = crc32c(bytes, at, end, this.#hash);
       space.budget.spent += end - at;
       return true;

@@ -1,7 +1,7 @@
 /** MoveLeader: the leader of group 0 transfers its leadership, and answers once the target leads. */
 
 import { ETCD_ERROR, type EtcdError, etcd, GRPC } from '../../../core/etcd/errors.ts';
-import { etcdOf } from '../../../core/features/etcd/share.ts';
+import { etcdOf } from '../../../core/features/etcd/public.ts';
 import type { Call } from '../../../core/protocol/grpc/call.ts';
 import { decodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { currentConfiguration } from '../../../core/raft/state.ts';

@@ -3,11 +3,11 @@
  * `kv status`, `kv doctor` and the dashboard all take it from here. Apply never reads it.
  */
 
-import { isClosed } from '../../engine/fence.ts';
-import type { StoreState } from '../../engine/state.ts';
-import { logicalBytes } from '../../engine/totals.ts';
-import { etcdOf, etcdShareOf } from '../etcd/public.ts';
-import { evictionOf } from './eviction.ts';
+import { isClosed } from '../../core/engine/fence.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { logicalBytes } from '../../core/engine/totals.ts';
+import { etcdOf, etcdShareOf } from '../../core/features/etcd/public.ts';
+import { evictionOf } from '../../core/features/eviction/public.ts';
 
 export interface Fill {
   /** The data that the group can neither evict nor compact to make room for a write. */

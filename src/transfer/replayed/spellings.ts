@@ -5,10 +5,10 @@
  * time to live. So the stream has every spelling that the server's parser accepts, and some that no
  * parser does. test/system/moving/spellings.ts tries them on real servers.
  */
-import { asciiBytes } from '../../../base/text.ts';
-import { Arguments } from '../../commands/arguments.ts';
-import type { Command } from '../../commands/row.ts';
-import { POLICIES } from '../streams/public.ts';
+import { asciiBytes } from '../../base/text.ts';
+import { Arguments } from '../../core/commands/arguments.ts';
+import type { Command } from '../../core/commands/row.ts';
+import { POLICIES } from '../../core/features/streams/public.ts';
 import { optionAt, wordsOf } from './stream-words.ts';
 
 const CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;

@@ -1,5 +1,5 @@
 /** Tells whether a RENAME or a COPY in a replicated transaction finds its key, from the commands before it. */
-import { COMMAND, hasFlag } from '../../commands/row.ts';
+import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { keyWordsOf } from './effects.ts';
 import { type Change, targetDatabaseOf } from './stream-words.ts';
 

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Replica } from '../../apply/testing/fixture.ts';
-import { reply } from '../../apply/testing/fixture-words.ts';
-import { logicalBytes } from '../../engine/totals.ts';
-import { evictionOf } from './eviction.ts';
+import { Replica } from '../../core/apply/testing/fixture.ts';
+import { reply } from '../../core/apply/testing/fixture-words.ts';
+import { logicalBytes } from '../../core/engine/totals.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { fillOf } from './fill.ts';
 
 const QUOTA = 100_000;

@@ -1,8 +1,8 @@
 /** What the importer must know about single commands in the stream that Redis sends to a replica. */
 
-import type { Arguments } from '../../commands/arguments.ts';
-import type { Command } from '../../commands/row.ts';
-import { rootPathOf } from '../json/public.ts';
+import type { Arguments } from '../../core/commands/arguments.ts';
+import type { Command } from '../../core/commands/row.ts';
+import { rootPathOf } from '../../core/features/json/public.ts';
 
 /** A command that has changed the source. */
 export interface Change {

@@ -1,8 +1,8 @@
 /**
  * The author of a command, and a record of the audit trail. See docs/internals/formats/catalog.md#the-audit-trail.
  */
-import { latin1, latin1Bytes } from '../../commands/arguments.ts';
-import type { Action, Kind } from '../../commands/audit.ts';
+import { latin1, latin1Bytes } from '../commands/arguments.ts';
+import type { Action, Kind } from '../commands/audit.ts';
 
 /** A group keeps this many records of each kind. So frequent flushes displace no change of users. */
 export const RECORDS_MAX = 256;

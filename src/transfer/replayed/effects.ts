@@ -1,9 +1,9 @@
 /** Replaces a command whose keys lie in several groups by the `effect` in its row. */
 
-import { asciiBytes } from '../../../base/text.ts';
-import { latin1 } from '../../commands/arguments.ts';
-import { someKey } from '../../commands/row.ts';
-import type { Words } from '../talk.ts';
+import { asciiBytes } from '../../base/text.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
+import { someKey } from '../../core/commands/row.ts';
+import type { Words } from '../../core/features/talk.ts';
 import { type Change, targetDatabaseOf, wordsOf } from './stream-words.ts';
 
 /**

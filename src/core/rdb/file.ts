@@ -8,6 +8,7 @@ import type { RdbInput } from './input.ts';
 import { moduleNameOf, skipModuleItems } from './modules.ts';
 import type { RdbOutput } from './output.ts';
 import type { Part } from './parts.ts';
+import { Templates } from './templates.ts';
 import { readerOf, type ValueReader } from './values.ts';
 import { encodingOf, type Value, writeValue } from './writer.ts';
 
@@ -71,20 +72,26 @@ export function* readFile(
   const version = versionIn(yield* input.bytes(HEADER_BYTES));
   expect(version !== null, 'it is no RDB file');
   expect(
-    isKnownVersion(version),
+    isKnownVersion(version) || version === VERSION.TEMPLATES,
     `it has version ${version}, which is newer than those known here`,
   );
   const key = { database: 0, expiresAtMs: null as number | null };
+  const templates = new Templates();
   for (let first = yield* input.byte(); first !== OPCODE.END; first = yield* input.byte()) {
     if (first === OPCODE.DATABASE) key.database = yield* input.length();
     else if (first === OPCODE.EXPIRY_MS) key.expiresAtMs = expiryOf(yield* input.i64());
     else if (first === OPCODE.EXPIRY_SECONDS) {
       key.expiresAtMs = 1000 * Math.max(0, getU32(yield* input.bytes(4), 0) | 0);
-    } else if (first >= OPCODE.ATTACHMENT) yield* readOther(input, first, version, sink);
+    } else if (first === OPCODE.TEMPLATE && version === VERSION.TEMPLATES)
+      yield* templates.add(input);
+    else if (first >= OPCODE.ATTACHMENT) yield* readOther(input, first, version, sink);
     else {
       const start = { kind: 'key', ...key, name: yield* input.string() } as const;
       const id = first === ENCODING.MODULE ? yield* input.u64() : null;
-      const reader = id === null ? readerOf(first, version) : (moduleReaders.get(id) ?? null);
+      const reader =
+        id === null
+          ? (readerOf(first, version) ?? templates.readerOf(first, version))
+          : (moduleReaders.get(id) ?? null);
       if (reader === null) {
         yield* id === null ? skipArray(input, first, version) : skipModuleItems(input);
         sink({ ...start, type: id === null ? 'array' : moduleNameOf(id), isUnread: true });

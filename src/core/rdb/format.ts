@@ -14,8 +14,10 @@ export const VERSION = {
   CHECKSUM: 5,
   /** Redis 7.2 and Valkey 8. Every later server of either kind reads it. */
   COMMON: 11,
-  /** Redis 8.8, the latest that is known here. */
+  /** Redis 8.8, the latest that RESTORE reads and that is written here. */
   REDIS: 14,
+  /** Redis 8.10. It adds only hashes with templates, and only the tools read it. */
+  TEMPLATES: 15,
   /** Valkey 9. It gives its own meanings to the types from 22 on. */
   VALKEY: 80,
 } as const;
@@ -54,10 +56,16 @@ export const ENCODING = {
   STREAM_4: 26,
   STREAM_5: 27,
   ARRAY: 28,
+  /** A hash with its template, or with the id of one. Its values are in a listpack, or strings. */
+  TEMPLATE_LISTPACK: 29,
+  TEMPLATE_ID_LISTPACK: 30,
+  TEMPLATE: 31,
+  TEMPLATE_ID: 32,
 } as const;
 
 /** The bytes that stand where an encoding could. */
 export const OPCODE = {
+  TEMPLATE: 242,
   /** In Redis, what modules have attached to the next key. In Valkey, a slot that is moving in. */
   ATTACHMENT: 243,
   SLOT_SIZES: 244,

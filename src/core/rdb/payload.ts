@@ -1,12 +1,15 @@
 /** The frame of what DUMP and FUNCTION DUMP return: body · u16 version · CRC-64 of both. */
-import { getU16 } from '../../base/bytes.ts';
+import { concatBytes, getU16 } from '../../base/bytes.ts';
 import type { Job } from '../budget/job.ts';
-import type { Meter } from '../budget/meter.ts';
+import { type Meter, UNMETERED } from '../budget/meter.ts';
 import type { RespWriter } from '../commands/writer.ts';
 import { CRC_BYTES, Crc64 } from './crc64.ts';
-import { isKnownVersion, PIECE_BYTES } from './format.ts';
+import { expect, isKnownVersion, PIECE_BYTES, VERSION } from './format.ts';
 import { RdbInput } from './input.ts';
 import { RdbOutput } from './output.ts';
+import type { Field } from './parts.ts';
+import { Templates } from './templates.ts';
+import { writeBody } from './writer.ts';
 
 const FOOTER_BYTES = 2 + CRC_BYTES;
 
@@ -17,11 +20,17 @@ export interface Payload {
   readonly version: number;
 }
 
+const versionOf = (bytes: Uint8Array): number | null =>
+  bytes.length < FOOTER_BYTES ? null : getU16(bytes, bytes.length - FOOTER_BYTES);
+
 /** Null: its version is unknown or its checksum is wrong. */
-export function* openPayload(bytes: Uint8Array, meter: Meter): Job<Payload | null> {
-  if (bytes.length < FOOTER_BYTES) return null;
-  const version = getU16(bytes, bytes.length - FOOTER_BYTES);
-  if (!isKnownVersion(version)) return null;
+export function* openPayload(
+  bytes: Uint8Array,
+  meter: Meter,
+  isKnown = isKnownVersion,
+): Job<Payload | null> {
+  const version = versionOf(bytes);
+  if (version === null || !isKnown(version)) return null;
   const crc = new Crc64();
   const end = bytes.length - CRC_BYTES;
   for (let at = 0; at < end; at += PIECE_BYTES) {
@@ -41,15 +50,36 @@ export function inputOf({ body }: Payload, meter: Meter, stringBytesMax: number)
   return input;
 }
 
-/** Writes a payload as a bulk string. `writeBody` returns the version that its body needs. */
+/** Returns a payload of Redis 8.10 in a version that RESTORE reads, and any other as it is. It may refuse. */
+export function* withoutTemplate(bytes: Uint8Array): Job<Uint8Array> {
+  if (versionOf(bytes) !== VERSION.TEMPLATES) return bytes;
+  const payload = yield* openPayload(bytes, UNMETERED, () => true);
+  expect(payload !== null, 'its checksum is wrong');
+  const input = inputOf(payload, UNMETERED, Number.MAX_SAFE_INTEGER);
+  const reader = new Templates().readerOf(yield* input.byte(), payload.version);
+  const [chunks, items]: [Uint8Array[], Field[]] = [[], []];
+  const output = new RdbOutput(UNMETERED, (source, at, count) =>
+    chunks.push(new Uint8Array(source.subarray(at, at + count))),
+  );
+  if (reader === null) output.bytes(payload.body);
+  else {
+    yield* reader.read(input, (part) => items.push(part as Field));
+    yield* writeBody(output, { type: 'hash', hasTimes: false, count: items.length, items });
+  }
+  output.u16(VERSION.REDIS);
+  output.end();
+  return concatBytes(chunks);
+}
+
+/** Writes a payload as a bulk string. `write` returns the version that its body needs. */
 export function* replyWithPayload(
   out: RespWriter,
   meter: Meter,
-  writeBody: (output: RdbOutput) => Job<number>,
+  write: (output: RdbOutput) => Job<number>,
 ): Job {
   const { mark } = out;
   const output = new RdbOutput(meter, (source, at, count) => out.copy(source, at, count));
-  output.u16(yield* writeBody(output));
+  output.u16(yield* write(output));
   output.end();
   out.endBulk(mark);
 }

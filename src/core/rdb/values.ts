@@ -39,7 +39,7 @@ const SCORE_BYTES_MAX = 255;
 export const element = (value: Uint8Array): Part =>
   value === TOO_LONG ? GAP : { kind: 'element', value };
 
-const field = (name: Uint8Array, value: Uint8Array, expiresAtMs: number | null): Part =>
+export const field = (name: Uint8Array, value: Uint8Array, expiresAtMs: number | null): Part =>
   name === TOO_LONG || value === TOO_LONG ? GAP : { kind: 'field', name, value, expiresAtMs };
 
 function scored(member: Uint8Array, score: number): Part {

@@ -2,9 +2,12 @@
 
 import { TYPES_IN_REDIS } from '../../core/apply/data-types.ts';
 import { storeCommand } from '../../core/apply/table.ts';
+import { complete } from '../../core/budget/job.ts';
+import { orRefusal } from '../../core/budget/refusal.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { ENCODING } from '../../core/rdb/format.ts';
 import { moduleIdIn, moduleNameOf } from '../../core/rdb/modules.ts';
+import { withoutTemplate } from '../../core/rdb/payload.ts';
 import { argumentsOf } from '../batcher.ts';
 import { type Change, isRestore, wordsOf } from '../replayed/stream-words.ts';
 
@@ -40,12 +43,13 @@ export function restoresModuleKey({ command, args }: Pick<Change, 'command' | 'a
 
 /** Returns a RESTORE with its payload in a form that a cluster reads, or what is wrong with that payload. */
 export function withReadablePayload(args: Arguments): Arguments | string {
-  for (const { convertPayload } of args.count > PAYLOAD_WORD ? TYPES_IN_REDIS : []) {
-    const payload = convertPayload(args.view(PAYLOAD_WORD));
-    if (typeof payload === 'string') return payload;
-    if (payload !== null) return Arguments.of(wordsOf(args).with(PAYLOAD_WORD, payload));
-  }
-  return args;
+  if (args.count <= PAYLOAD_WORD) return args;
+  const given = args.view(PAYLOAD_WORD);
+  let payload = complete(orRefusal(withoutTemplate(given)));
+  for (const { convertPayload } of TYPES_IN_REDIS)
+    if (typeof payload !== 'string') payload = convertPayload(payload) ?? payload;
+  if (typeof payload === 'string') return payload;
+  return payload === given ? args : Arguments.of(wordsOf(args).with(PAYLOAD_WORD, payload));
 }
 
 /** Returns the change that removes the key in this word. */

@@ -30,11 +30,11 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `${target} has the data of another source than the cluster that answers at ${source}. Check both addresses, and swap them if ${source} is the standby. ` +
       `If ${source} was formed again and the old cluster is gone, keep clients away from it and run ${promote}.`,
     'follows-cluster': `${target} follows another cluster, not ${source}. Use that cluster's apex:// URL.`,
-    'holds-keys': `${target} holds keys already. ${beforeEmptying} a new cluster, or empty this one with FLUSHALL and delete etcd's keys.`,
+    'holds-keys': `${target} holds keys already. ${beforeEmptying} a new cluster, because a move needs one without keys.`,
     'holds-keys-of-api':
       api === 'etcd'
-        ? `${target} holds keys already in etcd's API. Use a new cluster, or delete them with \`etcdctl del --prefix ''\`. Its Redis keys can stay.`
-        : `${target} holds keys already in Redis' API. Use a new cluster, or delete them with FLUSHALL, which keeps etcd's keys.`,
+        ? `${target} holds keys already in etcd's API. Check that --to names the new cluster. A move needs one without keys of etcd, but Redis keys can stay.`
+        : `${target} holds keys already in Redis' API. Check that --to names the new cluster. A move needs one without Redis keys, but etcd's keys can stay.`,
     'other-move':
       `another move into ${target} is under way, and a cluster takes one at a time. ${statusText(wording.target)} names its source. ` +
       'End that move with --cut-over, or repeat it if it was an import of a file. Then repeat this command.',

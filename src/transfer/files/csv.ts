@@ -1,4 +1,4 @@
-/** Strings as rows of CSV. docs/migrate/files.md has the format. */
+/** Keys as rows of CSV. docs/migrate/files.md has the format. */
 
 import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';
@@ -8,11 +8,14 @@ import { stringify } from 'csv-stringify/sync';
 import { attempt } from '../../base/attempt.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { guarded, UNSAFE_CHARACTER, unguarded } from './cells.ts';
+import { KeyLines } from './json-reader.ts';
 import {
   atLine,
   bufferOf,
   bytesOfBase64,
   databaseIn,
+  demandHarmless,
+  EXPIRY_NAMES,
   expiryIn,
   FileFault,
   type KeyRecord,
@@ -22,10 +25,10 @@ import {
   shown,
   timeText,
 } from './records.ts';
-import { countLineEnds, type TextFile } from './text-file.ts';
+import { countLineEnds, LINE_END, type TextFile } from './text-file.ts';
 
 const HEADER = ['db', 'key', 'value', 'expires_at', 'base64'];
-const COLUMNS = [...HEADER.map(plainName), 'ttl'];
+const COLUMNS = [...HEADER.map(plainName), 'type', ...EXPIRY_NAMES];
 const DELIMITERS = [',', ';', '\t', '|'];
 const TITLE_LINES_MAX = 100;
 /** Excel cuts a longer cell. */
@@ -82,20 +85,23 @@ interface Header {
   /** The number of characters before the header's line. */
   readonly offset: number;
   readonly delimiter: string;
+  /** What ends a row. A lone CR does so only if the header ends with one. */
+  readonly rowEnds: string[];
   readonly cells: readonly string[];
   readonly names: readonly string[];
 }
 
 export async function* readCsv(file: TextFile, note: Note): AsyncGenerator<ReadRecord> {
   const header = await findHeader(file, note);
-  const { delimiter, cells, names } = header;
+  const { delimiter, rowEnds, cells, names } = header;
+  const values = new KeyLines(note);
   // If the header has spaces around its names, they are layout.
   const trim = cells.some((cell) => cell.trim() !== cell);
   /** Where the next row starts. The parser counts the lines on which rows end. */
   let next = header.line;
   const starts: number[] = [];
   const parser = parse({
-    ...{ delimiter, trim, record_delimiter: '\n', relax_column_count: true },
+    ...{ delimiter, trim, record_delimiter: rowEnds, relax_column_count: true },
     max_record_size: 2 * VALUE_BYTES_MAX,
     on_record: (row: string[]) => {
       starts.push(next);
@@ -111,7 +117,7 @@ export async function* readCsv(file: TextFile, note: Note): AsyncGenerator<ReadR
       const line = starts.shift()!;
       if (line === header.line || row.every((cell) => cell.trim() === '')) continue;
       if (row.every(isName)) note('header', `line ${line} repeats the header, and is ignored`);
-      else yield atLine(line, () => recordOf(row, header, line, note));
+      else yield atLine(line, () => recordOf(row, { header, values, note }, line));
     }
   } catch (error) {
     throw error instanceof CsvError ? faultOf(error, header, next) : error;
@@ -130,21 +136,23 @@ async function* after(offset: number, chunks: AsyncIterable<string>): AsyncGener
 
 async function findHeader(file: TextFile, note: Note): Promise<Header> {
   const start: string = (await file.chunks().next()).value;
-  const lines = start.split('\n', TITLE_LINES_MAX);
+  const lines = start.split(LINE_END, TITLE_LINES_MAX);
+  const ends = start.match(LINE_END) ?? [];
   let offset = 0;
   for (const [at, text] of lines.entries()) {
     for (const delimiter of DELIMITERS) {
       const cells = cellsOf(text, delimiter);
       const names = cells.map(plainName);
       if (!names.includes('key') || !names.includes('value')) continue;
-      const header = { line: at + 1, offset, delimiter, cells, names };
-      checkHeader(header, note);
+      const rowEnds = ['\r\n', '\n', ...(ends[at] === '\r' ? ['\r'] : [])];
+      const header = { line: at + 1, offset, delimiter, rowEnds, cells, names };
+      checkHeader(header);
       if (/[\p{L}\d]/u.test(start.slice(0, offset))) {
         note('title', `the text above the header in line ${at + 1} is ignored`);
       }
       return header;
     }
-    offset += text.length + 1;
+    offset += text.length + (ends[at]?.length ?? 0);
   }
   const first = Math.max(
     0,
@@ -159,17 +167,22 @@ function cellsOf(line: string, delimiter: string): string[] {
   return cells.map((cell) => cell.replace(/^(\s*)"(.*)"(\s*)$/, '$1$2$3'));
 }
 
-function checkHeader({ cells, names, line }: Header, note: Note): void {
-  for (const [at, name] of names.entries()) {
-    if (!COLUMNS.includes(name)) {
-      if (name !== '') note(name, `the column ${shown(cells[at]!)} is ignored`);
-    } else if (names.indexOf(name) < at) {
-      throw new FileFault(`the header has the column ${shown(cells[at]!)} twice`, line);
-    }
-  }
+function checkHeader({ cells, names, line }: Header): void {
+  const at = names.findIndex((name, at) => COLUMNS.includes(name) && names.indexOf(name) < at);
+  if (at >= 0) throw new FileFault(`the header has the column ${shown(cells[at]!)} twice`, line);
 }
 
-function recordOf(row: readonly string[], header: Header, line: number, note: Note): ReadRecord {
+interface Reading {
+  readonly header: Header;
+  readonly values: KeyLines;
+  readonly note: Note;
+}
+
+function recordOf(
+  row: readonly string[],
+  { header, values, note }: Reading,
+  line: number,
+): ReadRecord {
   const { names, delimiter } = header;
   const width = names.findLastIndex((name) => name !== '') + 1;
   const isShort = row.length <= Math.max(names.indexOf('key'), names.indexOf('value'));
@@ -179,22 +192,34 @@ function recordOf(row: readonly string[], header: Header, line: number, note: No
       : `Put a cell that contains ${shown(delimiter)} in double quotes`;
     throw new FileFault(`it has ${row.length} of the header's ${width} cells. ${remedy}`);
   }
+  for (const [at, name] of names.entries()) {
+    if (COLUMNS.includes(name)) continue;
+    demandHarmless('column', header.cells[at]!, unguarded(row[at]?.trim() ?? ''));
+    if (name !== '') note(name, `the column ${shown(header.cells[at]!)} is ignored`);
+  }
   const cell = (name: string): string => row[names.indexOf(name)] ?? '';
   const encoded = cell('base64').toLowerCase().match(/\S+/g) ?? [];
   if (!encoded.every((name) => name === 'key' || name === 'value')) {
     throw new FileFault(`base64 is ${shown(cell('base64'))}, but may only name key and value`);
   }
   checkCells(cell('key'), cell('value'), (topic, text) => note(topic, `line ${line}: ${text}`));
+  if (names.includes('type') && cell('type').trim() === '')
+    throw new FileFault('the type is missing. Add it, or remove the line');
+  const isExported = names.includes('base64');
   const bytes = (name: 'key' | 'value'): Uint8Array => {
-    const text = unguarded(cell(name));
-    return (encoded as string[]).includes(name) ? bytesOfBase64(text) : Buffer.from(text);
+    // The programs that write a column `type` put no apostrophe before a value.
+    const isExact = name === 'value' && !isExported && names.includes('type');
+    const text = isExact ? cell(name) : unguarded(cell(name));
+    if ((encoded as string[]).includes(name)) return bytesOfBase64(text);
+    // An export encodes each cell with a CR, so here an editor has converted the line ends.
+    return Buffer.from(isExported ? text.replace(/\r\n?/g, '\n') : text);
   };
   return {
     line,
     db: databaseIn(cell('db')),
     key: bytes('key'),
-    part: { type: 'string', value: bytes('value') },
-    expiresAt: expiryIn({ at: unguarded(cell('expiresat')), ttl: cell('ttl') }, note),
+    part: values.partIn(cell('type'), bytes('value')),
+    expiresAt: expiryIn((name) => unguarded(cell(name)), note),
     end: 'last',
   };
 }

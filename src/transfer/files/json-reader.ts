@@ -1,5 +1,6 @@
-/** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
+/** Reads keys of any type from JSON. docs/migrate/files.md has the format. */
 
+import { attempt } from '../../base/attempt.ts';
 import { dataTypeNamed, KEY_TYPE_NAMES, typeName } from '../../core/apply/data-types.ts';
 import { DATA_TYPES } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
@@ -7,6 +8,7 @@ import type { DataType } from '../../core/features/data-type.ts';
 import type { Declaration } from '../../core/features/search/public.ts';
 import { isOneValue, type KeyType, type Part, whyNoValue } from '../parts.ts';
 import { whyInvalid } from '../search-indexes.ts';
+import { itemsIn } from './json-items.ts';
 import { StreamLines } from './json-stream.ts';
 import {
   bytesOf,
@@ -16,6 +18,7 @@ import {
   type Json,
   listOf,
   pairsOf,
+  parseJson,
 } from './json-values.ts';
 import {
   atLine,
@@ -31,8 +34,6 @@ import {
 import { SAVED_WRITES_MARK } from './saved-writes.ts';
 import type { TextFile } from './text-file.ts';
 
-/** An exported line has at most 15 MiB of data, each byte in up to six characters. */
-const LINE_LENGTH_MAX = 128 * 1024 * 1024;
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
 const LOST =
@@ -60,21 +61,13 @@ export async function* readJsonLines(
     } else if (text !== '') return [parser.read(text, line)];
     return [];
   }
-  let line = 1;
-  let rest = '';
-  for await (const chunk of file.chunks()) {
-    const lines = chunk.split('\n');
-    lines[0] = rest + lines[0];
-    rest = lines.pop()!;
-    for (const text of lines) yield* parse(text, line++);
-    if (rest.length > LINE_LENGTH_MAX) throw new FileFault('it has over 128 MiB', line);
-  }
-  yield* parse(rest, line);
+  for await (const items of itemsIn(file))
+    for (const item of items) for (const it of parse(...item)) yield it;
   parser.end();
 }
 
 /** Reads the lines that hold keys. */
-class KeyLines {
+export class KeyLines {
   readonly #note: Note;
   /** The previous record, if the next line must continue its key. */
   #open: ReadRecord | null = null;
@@ -89,6 +82,15 @@ class KeyLines {
     const record = atLine(line, () => this.#recordOf(new Fields(jsonOf(text), 'the line'), line));
     this.#open = record.end === 'more' ? record : null;
     return record;
+  }
+
+  /** Reads the value of a whole key from a cell of CSV, in which a collection is JSON. */
+  partIn(typeText: string, cell: Uint8Array): Part {
+    const type = typeOf(typeText);
+    if (type === 'string') return { type, value: cell };
+    const text = bufferOf(cell).toString();
+    const value = isOneValue(type) ? text : attempt(() => parseJson(text));
+    return this.#recordOf(new Fields({ key: '', type, value: value ?? text }, 'the row'), 0).part;
   }
 
   end(): void {
@@ -109,10 +111,7 @@ class KeyLines {
     }
     const end = fields.flag('gone') ? 'gone' : fields.flag('more') ? 'more' : 'last';
     const part = end === 'gone' ? NOTHING : this.#partOf(type, fields);
-    const expiresAt = expiryIn(
-      { at: fields.text('expiresAt'), ttl: fields.text('ttl') },
-      this.#note,
-    );
+    const expiresAt = expiryIn((name) => fields.text(name), this.#note);
     if (end === 'more' && (isOneValue(type) || expiresAt !== null)) {
       throw new FileFault('"more" is only for a collection, and its last line has the expiry');
     }
@@ -181,19 +180,16 @@ function hashOf(value: Json, what: string, note: Note): Part {
 }
 
 function jsonOf(text: string): Json {
-  // A number must not lose a digit.
-  const keep = (_: string, value: unknown, context?: { source: string }) =>
-    typeof value === 'number' ? context!.source : value;
   try {
-    if (text.startsWith('{')) return JSON.parse(text, keep);
+    if (text.startsWith('{')) return parseJson(text);
   } catch (error) {
     const at = /position (\d+)/.exec((error as Error).message)?.[1];
     const place = at === undefined ? '' : ` at character ${Number(at) + 1}`;
-    throw new FileFault(`it is not valid JSON${place}. Each line must be one whole object`);
+    throw new FileFault(
+      `it is not valid JSON${place}. Write one object on each line, or all in one array`,
+    );
   }
-  const remedy = text.startsWith('[')
-    ? "Turn an array into lines with: jq -c '.[]'"
-    : 'Remove it, or end the name of a CSV file with .csv';
+  const remedy = 'Remove it, or end the name of a CSV file with .csv';
   throw new FileFault(`it is not a JSON object. ${remedy}`);
 }
 

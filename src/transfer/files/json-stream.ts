@@ -83,7 +83,8 @@ export class StreamLines {
 function entryOf(json: Json): StreamEntry {
   const entry = new Fields(json, 'an entry');
   const id = idOf(entry.required('id'));
-  const fields = fieldsAndValuesOf(entry.required('fields'), '"fields"');
+  // RIOT calls the fields `body`.
+  const fields = fieldsAndValuesOf(entry.optional('body') ?? entry.required('fields'), '"fields"');
   if (fields.length === 0) throw new FileFault(`the entry ${id} has no field`);
   return { id, fields };
 }

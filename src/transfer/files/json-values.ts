@@ -1,5 +1,12 @@
 /** Reads the values in a line of JSON. Every number has become the text that the file had. */
-import { bytesOfBase64, FileFault, type Note, plainName, shown } from './records.ts';
+import {
+  bytesOfBase64,
+  demandHarmless,
+  FileFault,
+  type Note,
+  plainName,
+  shown,
+} from './records.ts';
 
 export type Json = string | boolean | null | Json[] | { [name: string]: Json };
 
@@ -15,9 +22,9 @@ export class Fields {
     if (!isObject(json)) throw new FileFault(`${what} must be an object`);
     this.#what = what;
     for (const [name, value] of Object.entries(json)) {
-      if (this.#unread.has(plainName(name)))
-        throw new FileFault(`${what} has ${shown(name)} twice`);
-      this.#unread.set(plainName(name), [name, value]);
+      const plain = plainName(name);
+      if (this.#unread.has(plain)) throw new FileFault(`${what} has ${shown(name)} twice`);
+      this.#unread.set(plain, [name, value]);
     }
   }
 
@@ -51,9 +58,33 @@ export class Fields {
     return listOf(this.optional(name) ?? [], `"${name}"`);
   }
 
+  /** Throws if an unread field could change the key. */
   noteUnread(note: Note): void {
-    for (const [plain, [name]] of this.#unread) note(plain, `the field ${shown(name)} is ignored`);
+    for (const [plain, [name, value]] of this.#unread) {
+      demandHarmless(
+        'field',
+        name,
+        typeof value === 'string' ? value : JSON.stringify(value ?? -1),
+      );
+      note(plain, `the field ${shown(name)} is ignored`);
+    }
   }
+}
+
+const hasNumber = (json: unknown): boolean =>
+  typeof json === 'number' ||
+  (typeof json === 'object' && json !== null && Object.values(json).some(hasNumber));
+
+/** Parses JSON, and keeps every digit of its numbers. Throws SyntaxError. */
+export function parseJson(text: string): Json {
+  const json = JSON.parse(text);
+  // A reviver makes parsing several times slower, and most lines have no number but these.
+  for (const name of ['db', 'ttl'])
+    if (json?.key !== undefined && Number.isSafeInteger(json[name])) json[name] = `${json[name]}`;
+  if (!hasNumber(json)) return json;
+  return JSON.parse(text, (_, value, context?: { source: string }) =>
+    typeof value === 'number' ? context!.source : value,
+  );
 }
 
 export function listOf(json: Json, what: string): Json[] {
@@ -73,12 +104,26 @@ export function bytesOf(json: Json, what: string): Uint8Array {
   throw new FileFault(`${what} must be a text, a number or {"base64": …}`);
 }
 
+/** The two members of an object that stands for a pair, as RIOT and the GUIs name them. */
+const PAIR_NAMES = [
+  ['value', 'score'],
+  ['member', 'score'],
+  ['field', 'value'],
+  ['key', 'value'],
+] as const;
+
 /** Reads names and values from an array of pairs, or from an object. */
 export function pairsOf(json: Json, what: string): [Json, Json][] {
   if (isObject(json)) return Object.entries(json);
-  const isPair = (item: Json): item is [Json, Json] => Array.isArray(item) && item.length === 2;
-  if (Array.isArray(json) && json.every(isPair)) return json;
-  throw new FileFault(`${what} must be an array of pairs, or an object`);
+  const fault = () => new FileFault(`${what} must be an array of pairs, or an object`);
+  if (!Array.isArray(json)) throw fault();
+  return json.map((item) => {
+    if (Array.isArray(item) && item.length === 2) return item as [Json, Json];
+    if (!isObject(item) || Object.keys(item).length !== 2) throw fault();
+    const names = PAIR_NAMES.find((pair) => pair.every((name) => name in item));
+    if (names === undefined) throw fault();
+    return [item[names[0]]!, item[names[1]]!];
+  });
 }
 
 export const fieldsAndValuesOf = (json: Json, what: string): Uint8Array[] =>

@@ -43,8 +43,10 @@ test.each([
   ['semicolons', CSV.replaceAll(',', ';')],
   ['tabs in UTF-16', utf16(`\ufeff${CSV.replaceAll(',', '\t')}`)],
   ['big-endian UTF-16 without a mark', utf16(CSV).swap16()],
-  ['a byte-order mark and CRLF', `\ufeff${CSV.replaceAll('\n', '\r\n')}`],
-  ['CR', CSV.replaceAll('\n', '\r')],
+  ['a byte-order mark and CRLF', `\ufeff${CSV.replace(/(?<!"a)\n/g, '\r\n')}`],
+  ['CR', CSV.replace(/(?<!"a)\n/g, '\r')],
+  ['an export with converted line ends', CSV.replace('_at', '_at,base64').replaceAll('\n', '\r\n')],
+  ['a harmless column', CSV.replace('_at', '_at,Created').replace('Z', 'Z,2020-01-01')],
   ['empty rows', `\n,,\n${CSV}\n , ,\n`],
   ['a title', `sep=,\nKeys of the "shop, 2026\n\n${CSV}`],
   ['other letter case', CSV.replace('key,value,expires_at', 'KEY,Value,Expires At')],
@@ -66,13 +68,62 @@ test('another encoding must be named', async () => {
 
 test('a line end or a character may lie between two chunks', async () => {
   for (const pad of [0, 1, 2]) {
-    const value = `${'x'.repeat(256 * 1024 - 17 + pad)}é\nz`;
-    const text = await read(readCsv, `key,value\r\nk,"${value.replace('\n', '\r\n')}"`);
+    const value = `${'x'.repeat(256 * 1024 - 17 + pad)}é\r\nz`;
+    const text = await read(readCsv, `key,value\r\nk,"${value}"`);
     expect(JSON.parse(text).value === value).toBe(true);
   }
 });
 
+test.each(['\n', '\r\n', '\r'])('a cell keeps its line ends, if rows end with %j', async (end) => {
+  const value = 'a\r\nb\rc\n';
+  expect(JSON.parse(await read(readCsv, `key,value${end}k,"${value}"${end}`)).value).toBe(value);
+});
+
+const TYPED = [
+  `{"db":0,"key":"s","type":"string","value":"'1,]\\"","expiresAt":"2096-10-02T07:06:40.000Z"}`,
+  '{"db":0,"key":"h","type":"hash","value":[["a","1.50"]]}',
+  '{"db":0,"key":"z","type":"zset","value":[["m",1]]}',
+  '{"db":0,"key":"j","type":"ReJSON-RL","value":"{\\"n\\":2.0}"}',
+  '',
+].join('\n');
+
+test('the CSV of a GUI gives each key its type', async () => {
+  const rows = [
+    'Key,Type,TTL,Value',
+    `s,string,4000000000000,"'1,]"""`,
+    'h,HASH,-1,"{""a"":1.50}"',
+    'z,zset,-1,"[{""member"":""m"",""score"":1}]"',
+    'j,json,,"{""n"":2.0}"',
+  ];
+  expect(await read(readCsv, rows.join('\n'))).toBe(TYPED);
+});
+
+test("RIOT's array is read wherever a chunk ends, and its ttl is a moment", async () => {
+  const keys = [
+    { key: 's', type: 'STRING', ttl: 4e12, value: `'1,]"`, event: 'scan', timestamp: Date.now() },
+    { key: 'h', type: 'hash', ttl: -1, value: { a: '1.50' }, memoryUsage: 0 },
+    { key: 'z', type: 'zset', ttl: -1, value: [{ score: 1, value: 'm' }] },
+    { key: 'j', type: 'ReJSON-RL', ttl: -1, value: '{"n":2.0}' },
+  ];
+  const text = JSON.stringify(keys, null, 2);
+  for (const shift of [-1, 0, 1, 2]) {
+    const pad = ' '.repeat(256 * 1024 - text.indexOf('\\') - shift);
+    expect(await read(readJsonLines, pad + text)).toBe(TYPED);
+  }
+  const entries =
+    '[{"key":"x","type":"stream","value":[{"stream":"x","id":"1-0","body":{"a":"b"}}]}]';
+  expect(await read(readJsonLines, entries)).toContain('[{"id":"1-0","fields":[["a","b"]]}]');
+});
+
 test.each([
+  ['key,type,value\nk,list,a', /^2: the value of a list must be an array/],
+  ['key,type,value\nTotal,,5', /^2: the type is missing/],
+  ['key,type,value\nk,timeseries,[]', /^2: the type "timeseries"/],
+  ['key,value,ttl\nk,v,1800000000', /^2: .*a moment or a duration/],
+  ['key,value,Expires in\nk,v,\nl,v,60', /^3: the column "Expires in"/],
+  ['key,field,value\nk,f,v', /^2: the column "field"/],
+  ['key,value,Art\nk,{},Hash', /^2: the column "Art"/],
+  [`key,value,Ende\nk,v,${Date.now() + 3_600_000}`, /^2: the column "Ende"/],
   ['a,b\n', /^1: no header/],
   ['key,value,Key\n', /^1: .* twice/],
   [`Title\n${CSV}k,1,5,\n`, /^6: cannot use "5"/],
@@ -124,7 +175,10 @@ const stream = (ids: string[], rest: object = {}): string => {
 
 test.each([
   ['\n{"key":"k","value":"v",}', /^2: it is not valid JSON at character 24/],
-  ['[{"key":"k"}]', /^1: .*jq -c/],
+  ['[\n{"key":"k",\n"value":""},\n{"key":"l"}]', /^4: the line has no "value"/],
+  ['[{"key":"k","value":""},', /never closed/],
+  ['{"key":"k","value":"","ttlMillis":5}', /^1: the field "ttlMillis"/],
+  ['{"key":"k","value":"","ttl":5,"pttl":5000}', /^1: .*expiry twice/],
   ['{"key":"k"}', /^1: the line has no "value"/],
   ['{"key":"k","value":{"a":1}}', /^1: .*Name a "type"/],
   ['{"key":"k","value":"\\ud800"}', /^1: .*surrogate/],

@@ -1,5 +1,6 @@
 /** What a line of JSON or a row of CSV says, and the fields that both have. */
 
+import { KEY_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { DATABASES } from '../../core/types.ts';
 import { parseMoment } from '../../terminal/time.ts';
 import type { Part } from '../parts.ts';
@@ -54,13 +55,38 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['database', 'db'],
   ['expires', 'expiresat'],
   ['expiry', 'expiresat'],
-  ['ttlseconds', 'ttl'],
+  ['expireat', 'expiresat'],
+  ['expiration', 'expiresat'],
+  ['pttl', 'ttlms'],
+  ['keytype', 'type'],
+  ['datatype', 'type'],
 ]);
 
 /** `Expires at`, `expires_at` and `expiresAt` are one name. */
 export function plainName(name: string): string {
-  const plain = name.toLowerCase().replace(/[\s_-]/g, '');
+  const plain = name.toLowerCase().replace(/[\s_()-]/g, '');
   return ALIASES.get(plain) ?? plain;
+}
+
+/** Plain names that speak of an expiry, a type, a database, an element, or how a value is encoded. */
+const TELLING_NAME =
+  /ttl|expir|timeout|timetolive|lifetime|deadline|until|maxage|ablauf|gültig|过期|有效期|类型|(?<!content|mime)typ|base64|^(p?ex(p|at)?|px(at)?|valid\w+|kind|(db|database)(index|id|num\w*)|field|member|score|encoding)$/;
+const TIME_START = /^(\d{4}-\d\d-\d\d|\d{10}$|\d{13}$)/;
+/** A time in this range from now may be an expiry. An earlier one may tell when the file was written. */
+const SOON_MS = { MIN: 60_000, MAX: 10 * 365 * 86_400_000 };
+
+/** Throws if an unknown column or member could change what the key is, by its name or by its text. */
+export function demandHarmless(what: string, name: string, text: string): void {
+  if (text === '' || text === '-1') return;
+  const moment = TIME_START.test(text) ? parseMoment(text, Date.now(), 'UTC') : '';
+  const leftMs = typeof moment === 'string' ? 0 : moment.ms - Date.now();
+  const isSoon = leftMs > SOON_MS.MIN && leftMs < SOON_MS.MAX;
+  const isType = (KEY_TYPE_NAMES as readonly string[]).includes(text.toLowerCase());
+  if (!isSoon && !isType && !TELLING_NAME.test(plainName(name))) return;
+  const cause = `the ${what} ${shown(name)} with ${shown(text)} is unknown, and could change the key's type, expiry or value`;
+  throw new FileFault(
+    `${cause}. Remove it, or name it db, type, expires_at, ttl_seconds or ttl_ms`,
+  );
 }
 
 /** A spreadsheet may write 3 as 3.0 or 3,00. */
@@ -96,14 +122,32 @@ export function timeIn(text: string, note: Note): number {
   return moment.ms;
 }
 
-/** Reads an expiry from a time, or from seconds to live. An empty text and a ttl of -1 count as not given. */
-export function expiryIn(given: { at: string; ttl: string }, note: Note): number | null {
-  const [at, ttl] = [given.at.trim(), given.ttl.trim().replace(/^-1$/, '')];
-  if (ttl === '') return at === '' ? null : timeIn(at, note);
-  if (at !== '') throw new FileFault('it has both a time of expiry and a ttl. Remove one');
-  const ms = Date.now() + 1000 * wholeIn(ttl);
-  if (wholeIn(ttl) > 0 && Number.isSafeInteger(ms)) return ms;
-  throw new FileFault(`the ttl ${shown(ttl)} is not a positive whole number of seconds`);
+/** The plain names that give an expiry. */
+export const EXPIRY_NAMES = ['expiresat', 'ttl', 'ttlseconds', 'ttlms'];
+/** The digits of a Unix time in our centuries. */
+const UNIX_DIGITS = { SECONDS: 10, MS: 13 };
+
+/** Reads a key's expiry. `textOf` gives the text under a plain name. An empty text and -1 count as not given. */
+export function expiryIn(textOf: (name: string) => string, note: Note): number | null {
+  let [name, text] = ['', ''];
+  for (const each of EXPIRY_NAMES) {
+    const given = textOf(each).trim();
+    if (given === '' || /^-1([.,]0+)?$/.test(given)) continue;
+    if (text !== '') throw new FileFault('it gives its expiry twice. Remove one');
+    [name, text] = [each, given];
+  }
+  if (text === '') return null;
+  if (name === 'expiresat') return timeIn(text, note);
+  const number = wholeIn(text);
+  // RIOT writes the moment of expiry as `ttl`.
+  if (name === 'ttl' && `${number}`.length === UNIX_DIGITS.MS) return number;
+  if (name === 'ttl' && `${number}`.length >= UNIX_DIGITS.SECONDS) {
+    const remedy = 'Name it expires_at, ttl_seconds or ttl_ms';
+    throw new FileFault(`the ttl ${shown(text)} could be a moment or a duration. ${remedy}`);
+  }
+  const ms = Date.now() + (name === 'ttlms' ? 1 : 1000) * number;
+  if (number > 0 && Number.isSafeInteger(ms)) return ms;
+  throw new FileFault(`the ttl ${shown(text)} is neither a positive whole number, nor -1 for none`);
 }
 
 export function bytesOfBase64(text: string): Uint8Array {

@@ -1,4 +1,4 @@
-/** A file that can be read twice, as text whose lines end in LF. */
+/** A file that can be read twice, as text. */
 import type { FileHandle } from 'node:fs/promises';
 import { FileFault } from './records.ts';
 
@@ -37,12 +37,12 @@ export class TextFile {
     return new TextFile(handle, (await handle.stat()).size, own ?? encoding);
   }
 
-  /** Yields the text from the start, without a byte-order mark. CRLF and CR become LF. */
+  /** Yields the text from the start, without a byte-order mark. No CRLF lies between two chunks. */
   async *chunks(): AsyncGenerator<string> {
     const decoder = new TextDecoder(this.#encoding, { fatal: true });
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     let line = 1;
-    let isAfterCr = false;
+    let held = '';
     for (let at = 0, isEnd = false; !isEnd;) {
       const length = Math.min(CHUNK_BYTES, this.size - at);
       const { bytesRead } = await this.#handle.read(buffer, 0, length, at);
@@ -52,29 +52,30 @@ export class TextFile {
       isEnd = bytesRead === 0;
       let text: string;
       try {
-        text = decoder.decode(bytes, { stream: !isEnd });
+        text = held + decoder.decode(bytes, { stream: !isEnd });
       } catch {
         throw this.#undecodable(bytes, line);
       }
-      const whole: string = isAfterCr && text.startsWith('\n') ? text.slice(1) : text;
-      isAfterCr = text.endsWith('\r');
-      const plain = whole.replace(/\r\n?/g, '\n');
-      line += countLineEnds(plain);
-      yield plain;
+      held = !isEnd && text.endsWith('\r') ? '\r' : '';
+      line += countLineEnds(text) - held.length;
+      yield text.slice(0, text.length - held.length);
     }
   }
 
   #undecodable(bytes: Uint8Array, line: number): FileFault {
     // The chunk may start inside a character.
     const text = new TextDecoder(this.#encoding).decode(bytes).replace(/^\ufffd{1,3}/, '');
-    const before = text.slice(0, Math.max(0, text.indexOf('\ufffd'))).replace(/\r\n?/g, '\n');
+    const before = text.slice(0, Math.max(0, text.indexOf('\ufffd')));
     const remedy = 'Save it as UTF-8, or name its encoding, as in --encoding windows-1252';
     const message = `it is not valid ${this.#encoding.toUpperCase()}. ${remedy}`;
     return new FileFault(message, line + countLineEnds(before));
   }
 }
 
+export const LINE_END = /\r\n?|\n/g;
+
 export function countLineEnds(text: string): number {
+  if (text.includes('\r')) return text.match(LINE_END)!.length;
   let count = 0;
   for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) count++;
   return count;

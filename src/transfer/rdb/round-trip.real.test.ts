@@ -124,7 +124,7 @@ test('a faulty file is named with its place, and nothing is written', async () =
     [Buffer.from(good).fill('V', 15, 16), 'byte 29: its checksum is wrong'],
     [gzipSync(good).subarray(0, -4), 'byte 29: gzip reports: unexpected end of file'],
     [Buffer.concat([good, Buffer.from('more')]), 'byte 33: bytes follow its end'],
-    [fileOf('REDIS0015'), 'byte 9: it has version 15, which is newer than those known here'],
+    [fileOf('REDIS0016'), 'byte 9: it has version 16, which is newer than those known here'],
     [
       fileOf('REDIS0011', '00 016b 0176', '40 016b'),
       'byte 17: a value has the unknown encoding 64',

@@ -231,7 +231,7 @@ func (c *Client) Pipeline(ctx context.Context, commands ...Command) []Result {
 }
 
 // Unchanged returns checks for [Client.Transaction] that hold until one of the keys changes, like Redis' WATCH.
-// From feature level 8 on, a missing key that is created and removed again has changed too.
+// A missing key that is created and removed again has changed too.
 func (c *Client) Unchanged(ctx context.Context, keys ...string) ([]Check, error) {
 	if len(keys) == 0 {
 		return nil, nil
@@ -252,7 +252,7 @@ func (c *Client) Unchanged(ctx context.Context, keys ...string) ([]Check, error)
 }
 
 // Transaction runs the commands atomically if all checks hold.
-// From feature level 8 on, a write that fails makes it return that error, and nothing changes.
+// A write that fails makes it return that error, and nothing changes.
 func (c *Client) Transaction(ctx context.Context, checks []Check, commands ...Command) (TransactionResult, error) {
 	steps := make([]Command, 0, len(checks)+len(commands))
 	for _, check := range checks {
@@ -261,19 +261,12 @@ func (c *Client) Transaction(ctx context.Context, checks []Check, commands ...Co
 	if steps = append(steps, commands...); len(steps) == 0 {
 		return TransactionResult{}, badArgument("a transaction needs a check or a command")
 	}
-	canFail := false
 	for i, step := range steps {
 		if step.operation >= opIncrement && step.operation <= opSetRange {
 			steps[i].flags |= flagRequired
-			canFail = true
 		}
 	}
 	it := c.call(ctx, transactionCall("transaction", len(checks), steps))
-	if canFail && it.err != nil && it.err.Code == "MALFORMED" && it.err.Outcome == ErrNotApplied {
-		// A cluster below feature level 8 cannot undo a transaction, and has run nothing.
-		copy(steps[len(checks):], commands)
-		it = c.call(ctx, transactionCall("transaction", len(checks), steps))
-	}
 	if it.answer.status == StatusConditionFailed {
 		return TransactionResult{Revision: it.answer.revision}, nil
 	}

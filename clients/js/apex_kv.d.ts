@@ -478,7 +478,7 @@ export declare class ApexClient {
   scanPage(cursor: bigint, options?: ReadOptions & ScanFilter): Promise<Page>;
   /**
    * Conditions for `transaction` or `callAll` that hold until one of the keys changes, like Redis' WATCH.
-   * From feature level 8 on, a missing key that is created and removed again has changed too.
+   * A missing key that is created and removed again has changed too.
    */
   unchanged(
     keys: readonly Bytes[],
@@ -486,7 +486,7 @@ export declare class ApexClient {
   ): Promise<{ key: Bytes; is: 'revision'; revision: number }[]>;
   /**
    * If all conditions hold, runs all commands atomically. `stale` needs commands that only read.
-   * From feature level 8 on, a write that fails rejects the call with its code, and nothing changes.
+   * A write that fails rejects the call with its code, and nothing changes.
    */
   transaction(
     conditions: readonly KeyCondition[],

@@ -6,7 +6,6 @@
  * 2. RESET returns to database 0 and RESP2, and ends a transaction and its WATCH.
  * 3. EXEC fails if a watched key has changed, and runs if no command has written one.
  */
-import { SINCE } from '../../src/core/capabilities.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
 import { violate } from './online/violate.ts';
@@ -63,7 +62,6 @@ interface Watched {
   readonly database: number;
   readonly key: string;
   readonly revision: number;
-  readonly wasMissing: boolean;
 }
 
 export class ConnectionModel {
@@ -105,7 +103,7 @@ export class ConnectionModel {
         this.#queue = [];
         return OK;
       case 'EXEC':
-        return this.#exec(reply);
+        return this.#exec();
       case 'DISCARD':
         this.#endTransaction();
         return OK;
@@ -136,7 +134,6 @@ export class ConnectionModel {
             database,
             key,
             revision,
-            wasMissing: !this.#keys.has(database, key),
           });
         return OK;
       }
@@ -148,17 +145,13 @@ export class ConnectionModel {
     }
   }
 
-  #exec(reply: string): string {
+  #exec(): string {
     const keys = this.#keys;
     const queue = this.#queue!;
     const changed = this.#watched.filter((it) => keys.isWrittenAfter(it));
     this.#endTransaction();
     const failed = this.protocol === 3 ? '_\r\n' : '*-1\r\n';
-    // An older feature level cannot tell that a key came and went.
-    const seesAbsence = keys.store.settings.featureLevel >= SINCE.watchedAbsence;
-    const isVisible = ({ database, key, wasMissing }: Watched): boolean =>
-      seesAbsence || !wasMissing || keys.has(database, key);
-    if (changed.some(isVisible) || (changed.length > 0 && reply === failed)) return failed;
+    if (changed.length > 0) return failed;
     return `*${queue.length}\r\n${queue.map((words) => this.#run(words, '')).join('')}`;
   }
 

@@ -21,7 +21,7 @@ test('moves pass under every fault, and a seed repeats its run', () => {
 test('two operators who go back in opposite directions leave a cluster that takes writes', () => {
   const network = new Network(new Streams('1').stream('opposite'), null);
   const siteOf = (number: number) =>
-    new Site({ number, groupCount: 3, featureLevel: 7, clockMs: () => network.nowMs });
+    new Site({ number, groupCount: 3, featureLevel: 8, clockMs: () => network.nowMs });
   const endings = new Set<number>();
   for (let delayMs = 0; delayMs < 40; delayMs++) {
     const [one, other] = [siteOf(1), siteOf(2)];

@@ -67,8 +67,8 @@ const IN_WIDE_SEEDS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/waiters/attempts.ts',
-        find: '!waiter.isOver && lacksRoom(node, outcome)',
-        replace: 'lacksRoom(node, outcome)',
+        find: '!waiter.isOver && lacksRoom(outcome)',
+        replace: 'lacksRoom(outcome)',
       },
     ],
   },

@@ -11,8 +11,8 @@ const drawn = Array.from(
   (_, at) => drawRunConfig(new Streams(`${at + 1}`), NO_OVERRIDES).node.settings,
 );
 
-test('every seed forms at feature level 7 or 8', () => {
-  expect(new Set(drawn.map(({ featureLevel }) => featureLevel))).toEqual(new Set([7, 8, 9]));
+test('every seed forms at feature level 8 or 9', () => {
+  expect(new Set(drawn.map(({ featureLevel }) => featureLevel))).toEqual(new Set([8, 9]));
 });
 
 test('most seeds have the settings of a new cluster', () => {

@@ -5,7 +5,7 @@
  * they have small limits, read leases or other rules, and operators change their settings. Some of those
  * form at an older feature level at which a node serves, and faults/level-raises.ts may raise it.
  */
-import { FEATURE_LEVEL_MAX, SINCE } from '../../src/core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../src/core/capabilities.ts';
 import { INITIAL_NAMED } from '../../src/core/named-settings.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { SCRIPT_BUDGETS } from '../workloads/draws/random-scripts.ts';
@@ -13,8 +13,8 @@ import type { Stream } from '../world/streams.ts';
 
 type Settings = typeof DEFAULT_SETTINGS;
 
-/** The feature levels of releases 0.7.0 and 0.8.0. */
-const OLD_LEVELS = [SINCE.lineage, SINCE.valueFiles];
+/** The feature levels of the earlier releases at which a node still serves. */
+const OLD_LEVELS = [SERVED_LEVEL_MIN];
 /** The keys of workloads/redis/queue-clients.ts start with it. */
 export const QUEUE_PREFIX = '{q';
 

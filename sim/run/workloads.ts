@@ -4,7 +4,6 @@
  *
  * They start, end and finish in the order of the table, which a seed's course depends on.
  */
-import { SINCE } from '../../src/core/capabilities.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import { startCombinedFeatures } from '../workloads/entries/combined-features.ts';
 import { EdgeCaseCommands } from '../workloads/entries/edge-case-commands.ts';
@@ -204,13 +203,11 @@ export class Workloads {
       new RedisClient({ name, ...common, isReading, watchesLocks });
     const redisMs = this.#draw('redis', REDIS_INTERVALS_MS);
     const readingMs = this.#draw('reading', READING_INTERVALS_MS);
-    const seesAbsence = cluster.config.node.settings.featureLevel >= SINCE.watchedAbsence;
     const readers = this.#hasReadingClients() ? ['r2'] : [];
-    const lockWatchers = seesAbsence ? ['r3', 'r4'] : [];
     return [
       ...['r0', 'r1'].map((name): Row => ['registers', client(name), 80, redisMs]),
       ...readers.map((name): Row => ['registers', client(name, true), 80, readingMs]),
-      ...lockWatchers.map((name): Row => ['locks', client(name, false, true), 5, redisMs]),
+      ...['r3', 'r4'].map((name): Row => ['locks', client(name, false, true), 5, redisMs]),
     ];
   }
 }

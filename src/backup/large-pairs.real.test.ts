@@ -63,7 +63,7 @@ test('a restore brings an older pair back if it fits a request, and else names i
 test('a standby names such a key, and gets its other fields', async () => {
   const source = await LoneNode.boot({ featureLevel: 5 });
   await source.run(['HSET', 'h', FIRST, FILLING], 'HSET h f v', ['RENAME', 'h', LONG_KEY]);
-  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":7}' };
+  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":8}' };
   expect((await fetch(source.url('/api/v1/config'), raise)).status).toBe(200);
   const { target, progress, follow, differences } = await start(source, 1);
   await follow();

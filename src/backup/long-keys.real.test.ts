@@ -24,7 +24,7 @@ const storeLongKey = (node: LoneNode) =>
 
 async function raiseLevel(node: LoneNode): Promise<void> {
   const url = node.url('/api/v1/config');
-  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":7}' };
+  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":8}' };
   expect((await fetch(url, raise)).status).toBe(200);
 }
 

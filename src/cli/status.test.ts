@@ -138,9 +138,9 @@ test('a client port whose HTTP port is out of range is refused', async () => {
 });
 
 test('only a cluster below the newest feature level gets advice', () => {
-  expect(levelNote([{ ...UP, featureLevel: 7 }, DOWN])).toMatch(/is 7\..*set feature-level \d/);
-  expect(levelNote([{ ...UP, featureLevel: 6 }])).toMatch(/is 6,.*upgrades.md#older-clusters/);
-  expect([levelNote([UP, { ...UP, featureLevel: 7 }]), levelNote([DOWN])]).toEqual([null, null]);
+  expect(levelNote([{ ...UP, featureLevel: 8 }, DOWN])).toMatch(/is 8\..*set feature-level \d/);
+  expect(levelNote([{ ...UP, featureLevel: 7 }])).toMatch(/is 7,.*upgrades.md#older-clusters/);
+  expect([levelNote([UP, { ...UP, featureLevel: 8 }]), levelNote([DOWN])]).toEqual([null, null]);
 });
 
 test('a cluster that runs two releases gets a note, and a silent node does not count', () => {

@@ -137,7 +137,7 @@ test('an operator closes a cluster, changes rights and passwords, and recovers a
     .poll(() => connected.map((it) => it.connection.lostBecause !== null))
     .toEqual([true, true]);
   expect(await kv(`remove app ${admin}`)).toBe('0 removed user app\n');
-  expect(await kv(`remove admin --force ${admin}`)).toMatch(/^2 BAD_FLAG admin is the only admin/);
+  expect(await kv(`remove admin ${admin}`)).toMatch(/^2 BAD_FLAG admin is the only admin/);
 
   expect(await kv(`list --local ${stage.directory}`)).toMatch(
     /^2 BAD_FLAG --local: name one of these/,

@@ -5,7 +5,6 @@ import { EXIT } from '../base/exit.ts';
 import { AccessError, asFailure } from '../client/access.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { type Account, PASSWORDS_MAX, rightsOf } from '../core/access/rules.ts';
-import { SINCE } from '../core/capabilities.ts';
 import { mayRun } from '../core/protocol/resp/table.ts';
 import { withTarget } from '../terminal/advice.ts';
 import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.ts';
@@ -38,7 +37,6 @@ const CLOSED_BY_ETCD =
 
 interface Flags extends ClusterFlags, GrantFlags, PasswordFlags {
   readonly local?: string | true;
-  readonly force?: true;
   readonly keepOld?: true;
   readonly dropOld?: true;
   readonly output?: OutputForm;
@@ -83,11 +81,11 @@ export function register(program: Command): void {
       ]),
     );
   withExceptions(withGrants(changing('grant', 'give a user rights', grant)));
-  withForce(withGrants(changing('revoke', 'take rights from a user', revoke)));
+  withGrants(changing('revoke', 'take rights from a user', revoke));
   changing('enable', 'let a user log in again', () => ({ rules: ['on'], done: 'turned on' }));
   const disable = 'turn a user off; turning off the user default ends anonymous access';
-  withForce(changing('disable', disable, () => ({ rules: ['off'], done: 'turned off' })));
-  withForce(changing('remove', 'remove a user', () => ({ rules: null, done: 'removed' })));
+  changing('disable', disable, () => ({ rules: ['off'], done: 'turned off' }));
+  changing('remove', 'remove a user', () => ({ rules: null, done: 'removed' }));
   user
     .command('list')
     .description('show the users and their rights')
@@ -102,9 +100,6 @@ export function register(program: Command): void {
     );
   }
 }
-
-const withForce = (command: Command): Command =>
-  command.option('--force', 'make the change even if peers are not protected by TLS');
 
 function userName(text: string): string {
   if (isUserName(text)) return text;
@@ -183,7 +178,6 @@ async function change(name: string, flags: Flags, plan: Plan): Promise<void> {
   const planned = await plan(name, flags, accounts.get(name)!);
   const { rules, done, password, remarks = '' } = planned;
   if (plan !== add) keepLastAdmin(accounts, name, rules);
-  if (flags.force !== true && plan !== add) await guard(admin, accounts, name, rules);
   const words = rules === null ? ['DELUSER', name] : ['SETUSER', name, ...rules];
   const late = await admin.change(['ACL', ...words]);
   if (flags.generate === true) process.stdout.write(`${password}\n`);
@@ -224,18 +218,4 @@ function keepLastAdmin(all: Accounts, name: string, rules: Change['rules']): voi
     const advice = 'run kv user add NAME --admin first';
     throw new AccessError('BAD_FLAG', `${name} is the only admin; ${advice}`);
   }
-}
-
-/** Refuses a change that only seems to close the cluster. */
-async function guard(admin: AdminConnections, all: Accounts, name: string, rules: Change['rules']) {
-  const before = all.get(name)!;
-  const after = changedBy(rules ?? ['off'], before);
-  const closes = name === DEFAULT_USER && before.isEnabled && !after.isEnabled;
-  const open = closes ? await admin.unprotected(SINCE.peerSecret) : [];
-  if (open.length === 0) return;
-  const cause = `anyone who reaches ${open.join(' or ')} could still speak as a peer`;
-  throw new AccessError(
-    'BAD_FLAG',
-    `${cause}; raise the feature level, run all nodes with --tls require, or use --force`,
-  );
 }

@@ -11,7 +11,7 @@
 export const FEATURE_LEVEL_MAX = 9;
 
 /** A node serves only from this level on. It reads and replays the data of every lower one. */
-export const SERVED_LEVEL_MIN = 7;
+export const SERVED_LEVEL_MIN = 8;
 
 const FIRST_LEVELS = {
   /** Session ids do not repeat in a recreated cluster. */

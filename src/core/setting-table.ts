@@ -117,7 +117,7 @@ const LEVEL = { ...integer(0, 0xffff), help: 'the number of a feature level' };
 export const SETTING_ROWS = {
   quota: { name: 'quota', kind: size(1), usual: null,
     level: 0, store: 'header', restore: 'early', standby: 'own', page: 'operate/sizing.md#plan',
-    summary: 'The most data that each group stores, up to 1TiB, or 16GiB below feature level 8. By default the groups share up to a quarter of the smallest disk, and at least 1GiB' },
+    summary: 'The most data that each group stores, up to 1TiB. By default the groups share up to a quarter of the smallest disk, and at least 1GiB' },
   durability: { name: 'durability', kind: choice('unsafe', 'durable', 'strict'), usual: 'durable',
     level: 0, store: 'header', restore: 'early', standby: 'checked', page: 'operate/sizing.md#plan',
     summary: 'How writes are synced before they are acknowledged: not at all, in batches, or one by one' },
@@ -180,7 +180,7 @@ export const SETTING_ROWS = {
     summary: 'The role that a follower reports in INFO, ROLE and HELLO. A follower serves every command in either role' },
   outageReply: { name: 'outage-reply', kind: choice('clusterdown', 'loading'), usual: 'clusterdown', initial: 'loading',
     level: SINCE.outageReply, store: 'named', field: 290, restore: null, standby: 'copied', page: 'develop/redis.md#outages',
-    summary: 'The error that Redis clients get during an outage. Celery and RQ outlive only loading. The raise to feature level 8 sets loading' },
+    summary: 'The error that Redis clients get during an outage. Celery and RQ outlive only loading' },
   tagPatterns: { name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true,
     level: SINCE.tagPatterns, store: 'named', field: 270, restore: null, standby: 'own', page: 'concepts/groups.md#keep-keys-together',
     summary: 'Keys that start with the same match of a pattern stay in one group' },

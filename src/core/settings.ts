@@ -145,9 +145,9 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
 
 export const QUOTA_BYTES_MAX = 2 ** 40;
 /** Without values on disk, all data and its waste must fit into the 64 GiB that a store can address. */
-export const MEMORY_QUOTA_BYTES_MAX = 16 * 2 ** 30;
+const MEMORY_QUOTA_BYTES_MAX = 16 * 2 ** 30;
 
-export const quotaMaxAt = (level: number): number =>
+const quotaMaxAt = (level: number): number =>
   level >= SINCE.largeQuotas ? QUOTA_BYTES_MAX : MEMORY_QUOTA_BYTES_MAX;
 
 /** The bounds of `request-memory`. The highest holds every request that the other limits allow. */

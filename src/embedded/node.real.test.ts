@@ -78,6 +78,6 @@ test('with raiseLevel, a node is returned only after the raise, which its log te
   const { walDir } = await oldData();
   const lines: string[] = [];
   await using node = await startNode({ walDir, raiseLevel: true, log: (it) => lines.push(it) });
-  expect(lines.join()).toContain('the feature level has risen from 6 to 7');
+  expect(lines.join()).toContain('the feature level has risen from 6 to 8');
   expect(await putAndGet(node.port, 1)).toEqual(['OK', 'VALUE value 0']);
 });

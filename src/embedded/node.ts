@@ -35,7 +35,7 @@ export interface NodeOptions {
   readonly walDir?: string;
   /** Splits the keys of a new store among that many groups, like `--groups`. Default: 1. */
   readonly groups?: number;
-  /** Raises data below feature level 7 to that level, like `--raise-level`. It cannot be undone. */
+  /** Raises data below feature level 8 to that level, like `--raise-level`. It cannot be undone. */
   readonly raiseLevel?: boolean;
   /** Receives each log line as JSON text. Default: no log. */
   readonly log?: (line: string) => void;

@@ -1,7 +1,7 @@
 /**
  * Adds the flags that reach a cluster to the commands that a message advises.
  *
- * Without them, a pasted `kv config set feature-level 7` would change the cluster at the default
+ * Without them, a pasted `kv config set feature-level 9` would change the cluster at the default
  * address, which may be another one. Nodes and the table of errors cannot know those flags, so
  * they are added when `kv` prints the message. Commands that only read stay short.
  */

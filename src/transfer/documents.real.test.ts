@@ -55,9 +55,9 @@ test('the commands of an append-only file are replayed, also JSON.MSET across gr
   expect(await node.run('JSON.MGET a b e f .n')).toEqual(['2', '1', '1', null]);
 });
 
-test('a faulty document and a cluster below level 7 are refused before anything is written', async () => {
+test('a faulty document and a cluster below level 8 are refused before anything is written', async () => {
   const { node } = await filled();
-  const old = await LoneNode.boot({ featureLevel: 6 });
+  const old = await LoneNode.boot({ featureLevel: 7 });
   const importing = async (target: LoneNode, value: string) => {
     const line = `{"key":"k","type":"json","value":${value}}`;
     writeFileSync(join(target.directory, 'a.jsonl'), line);
@@ -67,7 +67,7 @@ test('a faulty document and a cluster below level 7 are refused before anything 
   expect(await importing(node, '{}')).toContain('must be quoted');
   expect(await importing(old, '"{}"')).toContain('--raise-level');
   expect((await kv(old, `import redis://${node.hostPort}`)).said).toContain('--raise-level');
-  await expect(old.restore(await node.backUp())).rejects.toThrow('below feature level 7');
+  await expect(old.restore(await node.backUp())).rejects.toThrow('below feature level 8');
   expect(await old.run('DBSIZE')).toBe(0);
 });
 

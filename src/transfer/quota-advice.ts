@@ -8,10 +8,9 @@
 import { exactSizeText } from '../base/quantities.ts';
 import { type Access, AccessError } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { SINCE } from '../core/capabilities.ts';
 import { DATA_GROUPS_MAX } from '../core/placement/record.ts';
 import { keyRing, type Ring } from '../core/router/ring.ts';
-import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX, quotaMaxAt } from '../core/settings.ts';
+import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../core/settings.ts';
 import { withTarget } from '../terminal/advice.ts';
 import { sizeText } from '../terminal/progress.ts';
 import { shellWord } from '../terminal/quoting.ts';
@@ -97,13 +96,11 @@ export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
     return { text: `${has}, which is enough`, totalBytes: quota * groups };
   const wanted = inMib(totalBytes / groups) * MIB;
   const holds = usedBytes < MIB ? '' : ` and holds ${sizeText(usedBytes)}`;
-  const isLevelLow = wanted > quotaMaxAt(Number(known.state?.info.get('apex_feature_level')));
-  const first = isLevelLow ? `raise its feature level to ${SINCE.largeQuotas}, and then ` : '';
   const remedy =
     wanted > QUOTA_BYTES_MAX
       ? tooLargeText(need, totalBytes)
       : withTarget(
-          `${first}raise it with \`kv config set quota ${exactSizeText(wanted)} --nodes ${shellWord(name)}\``,
+          `raise it with \`kv config set quota ${exactSizeText(wanted)} --nodes ${shellWord(name)}\``,
         );
   return { text: `${has}${holds}; ${remedy}`, totalBytes: wanted * groups };
 }

@@ -9,7 +9,6 @@ const { evalWords } = require('./script.js');
 const { TopicFeed } = require('./topics.js');
 const {
   amountText,
-  canFail,
   checkPositive,
   decodeTransaction,
   EXPIRE_FLAGS,
@@ -202,16 +201,7 @@ class ApexClient {
   /** @type {Client['transaction']} */
   async transaction(conditions, commands, options) {
     const [own, call] = split(options, ['partial']);
-    if (own?.partial !== true) {
-      try {
-        return await this.#transact('transaction', conditions, commands, call, true);
-      } catch (error) {
-        // A cluster below feature level 8 cannot undo a transaction, and has run nothing.
-        const isRefused = error instanceof ApexError && error.outcome === 'not-applied';
-        if (!isRefused || error.code !== 'MALFORMED' || !commands.some(canFail)) throw error;
-      }
-    }
-    return await this.#transact('transaction', conditions, commands, call);
+    return await this.#transact('transaction', conditions, commands, call, own?.partial !== true);
   }
 
   /** @type {Client['unchanged']} */

@@ -271,7 +271,6 @@ module.exports = {
   EXPIRE_FLAGS,
   SCAN_FILTER,
   NO_SUCH_REVISION,
-  canFail,
   int64,
   checkPositive,
   amountText,

@@ -152,21 +152,16 @@ class AsyncApexClient:
     ) -> TransactionResult:
         """Runs the commands atomically if each key in `when` meets its condition.
 
-        From feature level 8 on, a write that fails raises its error, and nothing changes.
+        A write that fails raises its error, and nothing changes.
         """
-        request = _requests.transaction(commands, when, stale)
-        try:
-            return await self._call(request, timeout)
-        except NotAppliedError as error:
-            request = request.after(error)
-        return await self._call(request, timeout)
+        return await self._call(_requests.transaction(commands, when, stale), timeout)
 
     async def unchanged(
         self, keys: Iterable[Data], *, timeout: float | None = None
     ) -> list[tuple[bytes, Condition]]:
         """Conditions for `transaction` that hold until one of the keys changes, like Redis' WATCH.
 
-        From feature level 8 on, a missing key that is created and removed again has changed too.
+        A missing key that is created and removed again has changed too.
         """
         request = _requests.unchanged(keys)
         return [] if request is None else await self._call(request, timeout)

@@ -149,21 +149,16 @@ class ApexClient:
     ) -> TransactionResult:
         """Runs the commands atomically if each key in `when` meets its condition.
 
-        From feature level 8 on, a write that fails raises its error, and nothing changes.
+        A write that fails raises its error, and nothing changes.
         """
-        request = _requests.transaction(commands, when, stale)
-        try:
-            return self._call(request, timeout)
-        except NotAppliedError as error:
-            request = request.after(error)
-        return self._call(request, timeout)
+        return self._call(_requests.transaction(commands, when, stale), timeout)
 
     def unchanged(
         self, keys: Iterable[Data], *, timeout: float | None = None
     ) -> list[tuple[bytes, Condition]]:
         """Conditions for `transaction` that hold until one of the keys changes, like Redis' WATCH.
 
-        From feature level 8 on, a missing key that is created and removed again has changed too.
+        A missing key that is created and removed again has changed too.
         """
         request = _requests.unchanged(keys)
         return [] if request is None else self._call(request, timeout)

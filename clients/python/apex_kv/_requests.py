@@ -53,14 +53,6 @@ class Request[T]:
     payload: bytes
     read: Callable[[Answer], T]
     stale: bool = False
-    fallback: Callable[[], Request[T]] | None = None
-    """Makes the same request for a cluster below feature level 8."""
-
-    def after(self, error: NotAppliedError) -> Request[T]:
-        """The fallback, if the error says that the cluster needs it. Otherwise it raises."""
-        if self.fallback is None or error.code != "MALFORMED":
-            raise error
-        return self.fallback()
 
     @property
     def writes(self) -> bool:
@@ -292,14 +284,8 @@ def transaction(
         rows = _rows(answer, len(steps)) if succeeded else []
         return TransactionResult(succeeded, answer.revision, rows)
 
-    def request_of(commands: list[Command]) -> Request[TransactionResult]:
-        return _transaction("transaction", checks + commands, read, stale, len(checks))
-
     required = [_commands.required(step) for step in steps]
-    request = request_of(required)
-    if required != steps:
-        request.fallback = lambda: request_of(steps)
-    return request
+    return _transaction("transaction", checks + required, read, stale, len(checks))
 
 
 def ping() -> Request[None]:

@@ -203,7 +203,7 @@ macro_rules! calls {
 
             /// A transaction whose conditions hold until one of the keys changes, like Redis' WATCH.
             ///
-            /// From feature level 8 on, a missing key that is created and removed again has changed too.
+            /// A missing key that is created and removed again has changed too.
             pub $($async)? fn unchanged(&self, keys: &[impl AsRef<[u8]>]) -> Result<Transaction> {
                 if keys.is_empty() {
                     return Ok(Transaction::new());
@@ -218,17 +218,10 @@ macro_rules! calls {
 
             /// Runs the commands atomically if all conditions hold.
             ///
-            /// From feature level 8 on, a write that fails makes it return that error, and nothing changes.
+            /// A write that fails makes it return that error, and nothing changes.
             pub $($async)? fn transaction(&self, it: &Transaction) -> Result<TransactionResult> {
-                if it.commands.iter().any(Command::can_fail) {
-                    let required: Vec<_> = it.commands.iter().cloned().map(Command::required).collect();
-                    match self.request(Request::transaction("transaction", &it.checks, &required))$(.$await)? {
-                        // A cluster below feature level 8 cannot undo a transaction, and has run nothing.
-                        Err($crate::Error::NotApplied(failure)) if failure.code == "MALFORMED" => {}
-                        answer => return answer?.transaction(required.len()),
-                    }
-                }
-                let request = Request::transaction("transaction", &it.checks, &it.commands);
+                let required: Vec<_> = it.commands.iter().cloned().map(Command::required).collect();
+                let request = Request::transaction("transaction", &it.checks, &required);
                 self.request(request)$(.$await)??.transaction(it.commands.len())
             }
 

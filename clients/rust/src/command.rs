@@ -275,7 +275,7 @@ impl Command {
     }
 
     /// Whether it is a write that can fail.
-    pub(crate) fn can_fail(&self) -> bool {
+    fn can_fail(&self) -> bool {
         (Operation::Increment..=Operation::SetRange).contains(&self.operation)
     }
 

@@ -63,7 +63,6 @@ function modeOf({ mode, resp }: ProtocolState): string | null {
   if (resp === null) return mode === 'frames' ? null : `the mode ${mode}`;
   if (resp.queue !== null) return 'MULTI';
   // A read that finds a watched key which was missing must make EXEC fail.
-  if ((resp.watch?.missingIn ?? 0) !== 0) return 'WATCH';
   if (resp.subscriptions !== null) return 'subscriptions';
   if (resp.tracking !== null) return 'CLIENT TRACKING';
   if (resp.isNoTouch) return 'CLIENT NO-TOUCH';

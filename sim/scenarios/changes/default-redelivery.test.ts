@@ -1,9 +1,7 @@
 /** Redelivery without a setting: which pops are held, and what a client's way to close says about its last reply. */
 import { expect, test } from 'vitest';
 import type { Millis } from '../../../src/base/units.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { FAMILY, TAKE_DUE } from '../../check/reference/scripts/family.ts';
-import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startWithTrail } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 import { PYTHON, REDELIVER_MS, startHolding } from './held-pops.ts';
@@ -59,25 +57,15 @@ test("other pops and scripts keep Redis' meaning", () => {
   }
 });
 
-test('nothing is held with the value off, or without a prefix below the level', () => {
-  const [off, old] = [
-    startHolding({}, ['off']),
-    startHolding({ settings: { featureLevel: SINCE.redelivery } }),
-  ];
-  for (const { one, connect, ask, say, held } of [off, old]) {
-    ask(...FILL, 'RPUSH offers a');
-    for (const pop of [...HELD.slice(2), 'LPOP offers']) say(connect(one), pop);
-    expect(held()).toBe(0);
-  }
-  expect(off.ask(['CONFIG', 'SET', 'redeliver-prefixes', ''])).toBe('OK');
-  old.scenario.proposeAtLeader([
-    encodeSetting({ name: 'featureLevel', value: SINCE.defaultRedelivery }),
-  ]);
-  for (const { scenario, one, deaf, held } of [off, old]) {
-    scenario.converge();
-    deaf(one, 'BLPOP any 0');
-    expect(held()).toBe(1);
-  }
+test('nothing is held with the value off', () => {
+  const { scenario, one, connect, ask, say, deaf, held } = startHolding({}, ['off']);
+  ask(...FILL, 'RPUSH offers a');
+  for (const pop of [...HELD.slice(2), 'LPOP offers']) say(connect(one), pop);
+  expect(held()).toBe(0);
+  expect(ask(['CONFIG', 'SET', 'redeliver-prefixes', ''])).toBe('OK');
+  scenario.converge();
+  deaf(one, 'BLPOP any 0');
+  expect(held()).toBe(1);
 });
 
 test('a script with a ticket keeps its author', () => {

@@ -1,30 +1,22 @@
 /** A script gets the true numbers of subscribers on every replica, or an error. */
 import { expect, test } from 'vitest';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand, newCommandView, readCommand } from '../../../src/core/command.ts';
 import {
   CONDITION_BYTES,
-  CONDITION_KIND,
   encodeCommandList,
   LIST_HEAD_BYTES,
-  withCondition,
 } from '../../../src/core/commands/payload.ts';
-import {
-  COUNTED,
-  decodeCounts,
-  SubscriberCounts,
-} from '../../../src/core/features/pubsub/subscriber-counts.ts';
+import { COUNTED, decodeCounts } from '../../../src/core/features/pubsub/subscriber-counts.ts';
 import { OPERATION } from '../../../src/core/types.ts';
 import { withSubscriberCounts } from '../../../src/node/pubsub/script-counts.ts';
-import { levelRefusal } from '../../../src/node/replication/feature-level.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { startThree } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const inScript = (line: string) => ['EVAL', FAMILY.call.source, '0', ...line.split(' ')];
 
-function start(featureLevel = SINCE.fullerScripts) {
-  const { scenario, leader, one, other } = startThree({ settings: { featureLevel } });
+function start() {
+  const { scenario, leader, one, other } = startThree();
   const connect = (at: typeof one) => new ScriptedRedisClient(scenario, at);
   for (const command of ['SUBSCRIBE news', 'SSUBSCRIBE news', 'PSUBSCRIBE n*'])
     for (const at of [leader, other]) connect(at).ask(command);
@@ -56,23 +48,6 @@ test('the counts do not disturb the conditions of WATCH', () => {
   atFollower.ask('WATCH a', 'MULTI', inScript('PUBLISH news a'), 'SET a 1', 'EXEC');
   expect(atFollower.ask('GET a')).toEqual(['$1\r\n1\r\n']);
   scenario.finish();
-});
-
-test('below level 8 a script sees no subscriber', () => {
-  expect(start(SINCE.redelivery).atFollower.ask(inScript('PUBLISH news a'))).toEqual([':0\r\n']);
-});
-
-test('a script with counts can be retried at a group that has not been raised yet', () => {
-  const { scenario } = start(SINCE.redelivery);
-  const node = scenario.state(scenario.awaitLeader());
-  const key = new SubscriberCounts(true).encode();
-  const counts = { database: 0, kind: CONDITION_KIND.SUBSCRIBERS, revision: 0, key };
-  const value = withCondition(encodeCommandList([{ words: ['EVAL', 'return 1', '0'] }]), counts);
-  const operation = OPERATION.COMMANDS;
-  const source = encodeCommand({ operation, value });
-  const { requester } = [...node.connections.all()][0]!;
-  const request = { requester, slot: 0, operation, source, at: 0, bytes: source.length };
-  expect(levelRefusal(node, node.groups[0]!, request)).toBe('UNAVAILABLE');
 });
 
 /** The counts that a script's request gets. The reference store has no Lua, so the script does not run. */

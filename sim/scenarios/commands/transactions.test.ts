@@ -16,8 +16,8 @@ import type { Scenario } from '../scenario.ts';
 const key = asciiBytes('lock');
 const SET: TxCommand = { operation: TX.SET, key, value: asciiBytes('mine') };
 const GET: TxCommand = { operation: TX.GET, key };
-const AT_LEVEL_7 = { settings: { featureLevel: 7 } };
-const RAISE = encodeSetting({ name: 'featureLevel', value: 8 });
+const AT_LEVEL_8 = { settings: { featureLevel: 8 } };
+const RAISE = encodeSetting({ name: 'featureLevel', value: 9 });
 
 function ask(client: Client, commands: readonly TxCommand[], flags: number = FLAG.TYPED): Reply {
   const isRead = commands.every(({ operation }) => operation < TX.SET);
@@ -33,35 +33,35 @@ function start(knobs = {}): Scenario {
 const levelAt = (scenario: Scenario, id: number): number =>
   scenario.replica(id)!.store.settings!.featureLevel;
 
-/** From now on `observer` sees the frames of `id` as those of a version that knows level 7. */
+/** From now on `observer` sees the frames of `id` as those of a version that knows level 8. */
 function downgrade(scenario: Scenario, observer: number, id: number): void {
   const { levels } = scenario.state(observer);
   const note = levels.note.bind(levels);
-  levels.note = (member, level) => note(member, member.id === id ? 7 : level);
+  levels.note = (member, level) => note(member, member.id === id ? 8 : level);
   scenario.pass(200);
 }
 
 test('the level is not raised while a member knows only a lower one', () => {
-  const scenario = start(AT_LEVEL_7);
+  const scenario = start(AT_LEVEL_8);
   const [leader, follower] = [scenario.leader()!, scenario.follower()];
   downgrade(scenario, leader, follower);
-  expect(checkLevel(scenario.state(leader), scenario.replica(leader)!, 8)?.detail).toBe(
-    `feature level 8: node ${follower} knows levels up to 7; upgrade it first`,
+  expect(checkLevel(scenario.state(leader), scenario.replica(leader)!, 9)?.detail).toBe(
+    `feature level 9: node ${follower} knows levels up to 8; upgrade it first`,
   );
   scenario.propose(leader, RAISE);
   scenario.pass(500);
-  expect(levelAt(scenario, leader)).toBe(7);
+  expect(levelAt(scenario, leader)).toBe(8);
 });
 
 test('the level is not raised while a member has not named its own', () => {
-  const scenario = start(AT_LEVEL_7);
+  const scenario = start(AT_LEVEL_8);
   const down = scenario.follower();
   scenario.kill(down);
   scenario.powerCycle(scenario.others(down));
   scenario.request((client) => client.put('k', 'w'));
   scenario.propose(scenario.leader()!, RAISE);
   scenario.pass(500);
-  expect(levelAt(scenario, scenario.leader()!)).toBe(7);
+  expect(levelAt(scenario, scenario.leader()!)).toBe(8);
 });
 
 test('a new cluster begins at the highest level that all its members know', () => {
@@ -71,7 +71,7 @@ test('a new cluster begins at the highest level that all its members know', () =
   downgrade(scenario, 1, 3);
   scenario.request((client) => client.put('k', 'v'));
   scenario.converge();
-  expect(levelAt(scenario, 2)).toBe(7);
+  expect(levelAt(scenario, 2)).toBe(8);
 });
 
 test('a time to live counts from its entry, also after a long silence and a new leader', () => {

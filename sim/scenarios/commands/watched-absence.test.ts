@@ -1,6 +1,5 @@
 /** WATCH of a missing key, which comes and goes before EXEC. */
 import { expect, test } from 'vitest';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { startSettled } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
@@ -77,13 +76,4 @@ test('a key that was created and evicted has changed', () => {
   for (let n = 0; n < 100; n++) other!.ask(`SETEX big${n} 9000 ${'v'.repeat(20_000)}`);
   expect(other!.ask('EXISTS k')).toEqual([':0\r\n']);
   expect(exec(watcher!)).toBe(FAILED);
-});
-
-test('below the level, a connection still sees a key that it created and deleted itself', () => {
-  const scenario = startSettled(3, { settings: { featureLevel: SINCE.watchedAbsence - 1 } });
-  const client = new ScriptedRedisClient(scenario, scenario.follower());
-  client.ask('WATCH k');
-  expect(exec(client)).toBe(RAN);
-  client.ask('WATCH k', 'SET k v', 'DEL k');
-  expect(exec(client)).toBe(FAILED);
 });

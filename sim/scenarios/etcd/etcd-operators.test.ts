@@ -1,7 +1,6 @@
 /** etcd's users and roles, HashKV and MoveLeader. The reference store checks every change on every replica. */
 import { expect, test } from 'vitest';
 import { LAST_ADMIN, ONLY_CERTIFICATES } from '../../../src/core/access/last-admin.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
 import { AUTH_ERROR } from '../../../src/core/features/etcd/auth/errors.ts';
 import { startWithTrail } from '../directed.ts';
@@ -11,7 +10,6 @@ import { ScriptedRedisClient } from '../redis-client.ts';
 const { USER_EMPTY, PERMISSION_DENIED, INVALID_AUTH_TOKEN, AUTH_FAILED } = ETCD_ERROR;
 const [READ, READ_WRITE] = [0, 2];
 const OK = '+OK\r\n';
-const LEVELS = [SINCE.securedEntrances - 1, SINCE.securedEntrances];
 
 function start(settings = {}) {
   const knobs = { electionTimeoutMs: 500, heartbeatMs: 100, requestTimeoutMs: 5000 };
@@ -116,59 +114,50 @@ test("etcd's root gets no Redis key, and takes over no other user", () => {
     expect(redis.ask(line)[0]).toMatch(/^-NOPERM/);
 });
 
-test.each(LEVELS)(
-  "at level %i auth disable leaves a password in force, but an admin can open etcd's keys",
-  (featureLevel) => {
-    const { scenario, follower, at, root, admin, close } = provision({ featureLevel });
-    close();
-    expect(root.start('AuthDisable', {}).end()).toBe(AUTH_ERROR.HAS_PASSWORD.text);
-    expect(admin.ask('ACL SETUSER default %etcd-auth=open')).toEqual([OK]);
-    scenario.converge();
-    const guest = at(follower);
-    guest.put('/a', '1');
-    expect(new ScriptedRedisClient(scenario, follower).ask('GET a')[0]).toMatch(/^-NOAUTH/);
-    const watch = guest.watch(under('/'));
-    guest.ask('AuthEnable', {});
-    expect(watch.end()).toContain('the user has changed');
-  },
-);
+test("auth disable leaves a password in force, but an admin can open etcd's keys", () => {
+  const { scenario, follower, at, root, admin, close } = provision();
+  close();
+  expect(root.start('AuthDisable', {}).end()).toBe(AUTH_ERROR.HAS_PASSWORD.text);
+  expect(admin.ask('ACL SETUSER default %etcd-auth=open')).toEqual([OK]);
+  scenario.converge();
+  const guest = at(follower);
+  guest.put('/a', '1');
+  expect(new ScriptedRedisClient(scenario, follower).ask('GET a')[0]).toMatch(/^-NOAUTH/);
+  const watch = guest.watch(under('/'));
+  guest.ask('AuthEnable', {});
+  expect(watch.end()).toContain('the user has changed');
+});
 
-test.each(LEVELS)(
-  'at level %i auth enable closes every protocol and makes root the admin, until auth disable',
-  (featureLevel) => {
-    const { scenario, follower, root } = provision({ featureLevel });
-    const redis = new ScriptedRedisClient(scenario, follower);
-    for (const line of ['GET a', 'INFO', 'ACL SETUSER guest on nopass +@all'])
-      expect(redis.ask(line)[0]).toMatch(/^-NOAUTH/);
-    for (const line of ['AUTH any', 'AUTH default any'])
-      expect(redis.ask(line)[0]).toMatch(/^-WRONGPASS/);
-    expect(redis.ask('AUTH app secret-app', 'GET a')[1]).toMatch(/^-NOPERM/);
-    expect(redis.ask('AUTH root secret-root', 'SET a 1')).toEqual([OK, OK]);
-    expect(redis.ask('ACL DELUSER root')[0]).toContain(LAST_ADMIN);
-    const emptied = root.start('UserChangePassword', { name: 'root', password: '' });
-    expect(emptied.end()).toBe(AUTH_ERROR.LAST_ADMIN.text);
-    root.ask('AuthDisable', {});
-    expect(redis.ask('GET a')[0]).toMatch(/^-NOPERM/);
-    expect(new ScriptedRedisClient(scenario, follower).ask('GET a')).toEqual(['$1\r\n1\r\n']);
-  },
-);
+test('auth enable closes every protocol and makes root the admin, until auth disable', () => {
+  const { scenario, follower, root } = provision();
+  const redis = new ScriptedRedisClient(scenario, follower);
+  for (const line of ['GET a', 'INFO', 'ACL SETUSER guest on nopass +@all'])
+    expect(redis.ask(line)[0]).toMatch(/^-NOAUTH/);
+  for (const line of ['AUTH any', 'AUTH default any'])
+    expect(redis.ask(line)[0]).toMatch(/^-WRONGPASS/);
+  expect(redis.ask('AUTH app secret-app', 'GET a')[1]).toMatch(/^-NOPERM/);
+  expect(redis.ask('AUTH root secret-root', 'SET a 1')).toEqual([OK, OK]);
+  expect(redis.ask('ACL DELUSER root')[0]).toContain(LAST_ADMIN);
+  const emptied = root.start('UserChangePassword', { name: 'root', password: '' });
+  expect(emptied.end()).toBe(AUTH_ERROR.LAST_ADMIN.text);
+  root.ask('AuthDisable', {});
+  expect(redis.ask('GET a')[0]).toMatch(/^-NOPERM/);
+  expect(new ScriptedRedisClient(scenario, follower).ask('GET a')).toEqual(['$1\r\n1\r\n']);
+});
 
-test.each(LEVELS)(
-  'level %i keeps the last admin, but counts one that a pipeline adds',
-  (featureLevel) => {
-    const { scenario, follower } = start({ featureLevel });
-    const redis = new ScriptedRedisClient(scenario, follower);
-    expect(
-      redis.ask('ACL SETUSER app reset on nopass ~* -@all +@read', 'ACL SETUSER default off'),
-    ).toEqual([OK, `-ERR ${LAST_ADMIN}\r\n`]);
-    const lines = ['admin reset off nopass ~* &* +@all', 'admin on', 'default off'].map(
-      (it) => `ACL SETUSER ${it}`,
-    );
-    expect(redis.ask(...lines)).toEqual([OK, OK, OK]);
-    scenario.converge();
-    expect(redis.ask('AUTH admin any', 'ACL DELUSER admin')[1]).toContain(LAST_ADMIN);
-  },
-);
+test('the last admin stays, and one that a pipeline adds counts', () => {
+  const { scenario, follower } = start();
+  const redis = new ScriptedRedisClient(scenario, follower);
+  expect(
+    redis.ask('ACL SETUSER app reset on nopass ~* -@all +@read', 'ACL SETUSER default off'),
+  ).toEqual([OK, `-ERR ${LAST_ADMIN}\r\n`]);
+  const lines = ['admin reset off nopass ~* &* +@all', 'admin on', 'default off'].map(
+    (it) => `ACL SETUSER ${it}`,
+  );
+  expect(redis.ask(...lines)).toEqual([OK, OK, OK]);
+  scenario.converge();
+  expect(redis.ask('AUTH admin any', 'ACL DELUSER admin')[1]).toContain(LAST_ADMIN);
+});
 
 test('auth enable needs a root who can log in', () => {
   const { at, leader } = start();

@@ -12,7 +12,7 @@ const UNACKED = ['MULTI', 'ZADD index 1 tag', `HSET unacked tag ${DATA}`, 'EXEC'
 
 /** A worker at a follower has popped a job. It writes on a second connection. */
 function startFull() {
-  const { scenario, one } = startThree({ settings: { quotaBytes: QUOTA_BYTES, featureLevel: 7 } });
+  const { scenario, one } = startThree({ settings: { quotaBytes: QUOTA_BYTES } });
   const from = (address: string) => {
     const client = new ScriptedRedisClient(scenario, one, address);
     const fits = (...commands: RedisCommand[]) =>

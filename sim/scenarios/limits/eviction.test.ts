@@ -218,11 +218,6 @@ test('eviction reads no value that has left the memory', () => {
   expect([client.say('DBSIZE'), use().coldReads]).toEqual(['0', 0]);
 });
 
-test('cache-size needs feature level 8', () => {
-  const { client } = start('maxmemory 0', { settings: { featureLevel: 7 } }, 1);
-  expect(client.say('CONFIG SET cache-size 1mb')).toMatch(/^ERR/);
-});
-
 test('a lease and its keys stay, also those from before eviction was on', () => {
   const { client } = start('maxmemory 0', {}, 1);
   const token = client.say('LEASE GRANT lock 600000');

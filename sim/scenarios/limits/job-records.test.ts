@@ -138,11 +138,3 @@ test('a move that does not fit is not counted as blocked once its client has gon
   expect(web.ask('INFO clients')).toContain('blocked_clients:0\r');
   expect(web.ask('LLEN jobs')).toBe(':2\r\n');
 });
-
-test('below level 8 a record has no room of its own', () => {
-  const { popper, worker, fill, useMargin } = start([task(0)], SINCE.marginAfterPop);
-  useMargin();
-  popper.ask('BRPOP jobs 1');
-  fill();
-  expect(worker.fits(...unacked(0))).toBe(false);
-});

@@ -3,12 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
 import { quotaForDisk } from '../../../src/core/default-quota.ts';
 import { hasSearchWork } from '../../../src/core/features/search/index/background.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { awaitsSpill } from '../../../src/node/apply.ts';
 import { lacksMemory, MEMORY } from '../../../src/node/storage/memory-room.ts';
 import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { type Knobs, startScenario, startSettled, startThree } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
@@ -47,7 +45,9 @@ function startSmall(knobs: Knobs = {}) {
   return { ...three, client: three.connect(three.other) };
 }
 
-describe.each([7, 8])('at feature level %d', (featureLevel) => {
+describe('at feature level 8, which has no ceilings', () => {
+  const featureLevel = 8;
+
   test('one full member stops growth, while reads, pops and deletes go on and end that', () => {
     const { scenario, leader, one, other, client } = startSmall({ settings: { featureLevel } });
     client.ask('RPUSH queue a b c');
@@ -66,9 +66,8 @@ describe.each([7, 8])('at feature level %d', (featureLevel) => {
       adding,
     );
     expect(replies.slice(0, 3)).toEqual([':200\r\n', '$1\r\na\r\n', '$1\r\nb\r\n']);
-    // Level 7 has only the status of a full disk for a script that would grow.
-    expect(replies[3]).toMatch(featureLevel === 8 ? REFUSED : /^-MISCONF DISK_FULL /);
-    expect(client.ask(['SET', 'k0:0', VALUE, 'XX'])[0]).toMatch(featureLevel === 8 ? OK : REFUSED);
+    expect(replies[3]).toMatch(REFUSED);
+    expect(client.ask(['SET', 'k0:0', VALUE, 'XX'])[0]).toMatch(OK);
 
     scenario.powerOff(leader);
     scenario.start(leader);
@@ -203,39 +202,32 @@ describe('request-memory', () => {
   const limitOf = (scenario: Scenario, id: number): number =>
     scenario.state(id).groups[0]!.store.settings!.named.requestMemoryBytes;
 
-  test('follows the smallest member down, and only from level 8 on', () => {
-    const { scenario, leader, one } = startThree({ settings: { featureLevel: 7 } });
+  test('follows the smallest member down', () => {
+    const { scenario, one } = startThree();
     restartWith(scenario, one, { requestMemoryBytes: 128 * MIB });
-    scenario.pass(1500);
-    expect(limitOf(scenario, leader)).toBe(DEFAULT_SETTINGS.named.requestMemoryBytes);
-    scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 8 })]);
     scenario.until(() => [1, 2, 3].every((id) => limitOf(scenario, id) === 128 * MIB));
     scenario.finish();
   });
 });
 
-test.each([
-  [8, quotaForDisk(20 * GIB, 1, 3)],
-  [7, GIB],
-])(
-  'at level %d, a new cluster on disks of 90, 20 and 50 GiB has a quota of %d',
-  (featureLevel, quota) => {
-    const settings = { featureLevel, quotaBytes: GIB };
-    const scenario = startScenario(3, { takesQuotaFromDisks: true, settings }, { clients: 0 });
-    for (const id of [1, 2, 3]) {
-      scenario.powerOff(id);
-      scenario.world.disk(nodeId(id)).options.knobs.capacityBytes = 100 * GIB;
-    }
-    // A simulated disk reports its free space late.
-    scenario.pass(2000);
-    for (const [at, gib] of [90, 20, 50].entries()) scenario.leaveFree(at + 1, gib * GIB);
-    scenario.pass(2000);
-    for (const id of [1, 2, 3]) scenario.start(id);
-    scenario.request((client) => client.put('k', 'v'));
-    scenario.converge();
-    expect(scenario.state(3).groups[0]!.store.settings!.quotaBytes).toBe(quota);
-  },
-);
+test('a new cluster takes its quota from the smallest disk', () => {
+  const settings = { quotaBytes: GIB };
+  const scenario = startScenario(3, { takesQuotaFromDisks: true, settings }, { clients: 0 });
+  for (const id of [1, 2, 3]) {
+    scenario.powerOff(id);
+    scenario.world.disk(nodeId(id)).options.knobs.capacityBytes = 100 * GIB;
+  }
+  // A simulated disk reports its free space late.
+  scenario.pass(2000);
+  for (const [at, gib] of [90, 20, 50].entries()) scenario.leaveFree(at + 1, gib * GIB);
+  scenario.pass(2000);
+  for (const id of [1, 2, 3]) scenario.start(id);
+  scenario.request((client) => client.put('k', 'v'));
+  scenario.converge();
+  expect(scenario.state(3).groups[0]!.store.settings!.quotaBytes).toBe(
+    quotaForDisk(20 * GIB, 1, 3),
+  );
+});
 
 test('the build of a search index waits while a member is short of memory, also under writes', () => {
   const knobs = { settings: { featureLevel: 8 }, expiredPerEntryMax: 32 };

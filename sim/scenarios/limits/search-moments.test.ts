@@ -26,8 +26,13 @@ const encodeWords = (...commands: (readonly string[])[]): Uint8Array =>
     value: encodeCommandList(commands.map((words) => ({ words }))),
   });
 
+/** Level 7 has the index format that an upgraded cluster keeps until its rebuild. */
 function start(featureLevel: number) {
-  const scenario = startSettled(NODES.length, { ...KNOBS, settings: { featureLevel } });
+  const scenario = startSettled(NODES.length, {
+    ...KNOBS,
+    levelMin: 7,
+    settings: { featureLevel },
+  });
   const stream = scenario.world.streams.stream('moments');
   const propose = (words: readonly string[]) => scenario.proposeAtLeader([encodeWords(words)]);
   const change = () =>

@@ -17,8 +17,8 @@ import type { Scenario } from '../scenario.ts';
 
 const OK = '+OK\r\n';
 const LIMIT = { ms: 60_000, stepUs: 50_000 };
-const AT_LEVEL_7 = {
-  settings: { groupCount: groupCountFor(2), featureLevel: 7 },
+const AT_LEVEL_8 = {
+  settings: { groupCount: groupCountFor(2), featureLevel: 8 },
   balanceMs: 0,
 };
 
@@ -197,7 +197,7 @@ describe('placement', () => {
   });
 
   test('every group follows the level of the catalog, also if its leader never heard a dead node', () => {
-    const scenario = start({ nodes: 3 }, AT_LEVEL_7);
+    const scenario = start({ nodes: 3 }, AT_LEVEL_8);
     const leader = scenario.awaitLeader();
     const [dead, restarted] = scenario.others(leader) as [NodeId, NodeId];
     const group = groupId(1);
@@ -209,14 +209,14 @@ describe('placement', () => {
     scenario.transfer(scenario.awaitLeader(), leader);
     scenario.until(() => scenario.leader() === leader);
 
-    scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 8 })]);
+    scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 9 })]);
     scenario.pass(scenario.timeouts(2));
     expect(scenario.leader(group)).toBe(restarted);
-    expect(levelsOf(scenario)).toEqual([8]);
+    expect(levelsOf(scenario)).toEqual([9]);
   });
 
   test("random settings take no group above the catalog's level", () => {
-    const scenario = start({ nodes: 3 }, AT_LEVEL_7);
+    const scenario = start({ nodes: 3 }, AT_LEVEL_8);
     const stream = scenario.world.streams.stream('settings');
     const disturb = (group: GroupId): void => {
       for (let n = 0; n < 200; n++) {
@@ -227,7 +227,7 @@ describe('placement', () => {
       rest(scenario);
     };
     disturb(groupId(1));
-    expect(levelsOf(scenario)).toEqual([7]);
+    expect(levelsOf(scenario)).toEqual([8]);
     disturb(CATALOG_GROUP);
     expect(levelsOf(scenario)).toEqual([FEATURE_LEVEL_MAX]);
   });

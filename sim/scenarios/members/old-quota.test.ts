@@ -8,12 +8,11 @@ import { startScenario } from '../directed.ts';
 const GIB = 2 ** 30;
 
 test.each([
-  { featureLevel: 7, dataGib: 16, memoryGib: 16, isRefused: true },
-  { featureLevel: 8, dataGib: 900, memoryGib: 47, isRefused: false },
-  { featureLevel: 8, dataGib: 900, memoryGib: 49, isRefused: true },
-  { featureLevel: 8, dataGib: 1024, memoryGib: 16, isRefused: true },
+  { dataGib: 900, memoryGib: 47, isRefused: false },
+  { dataGib: 900, memoryGib: 49, isRefused: true },
+  { dataGib: 1024, memoryGib: 16, isRefused: true },
 ])('writes that grow the state are refused at the maximum quota: %j', (row) => {
-  const settings = { quotaBytes: 2048 * GIB, featureLevel: row.featureLevel };
+  const settings = { quotaBytes: 2048 * GIB };
   const scenario = startScenario(1, { settings }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const { store } = scenario.state(1).groups[0]!;

@@ -1,4 +1,4 @@
-/** A node at level 7 without a leader is not sure of its level, because it may have missed a raise. */
+/** A node at level 8 without a leader is not sure of its level, because it may have missed a raise. */
 import { expect, test } from 'vitest';
 import { knownLevel, leastLevel } from '../../../src/node/replication/feature-level.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
@@ -11,9 +11,9 @@ const ON_A_HASH = [
   ...['GETEX h EX 100', 'TTL h', 'GETDEL h', 'GETSET h v', 'SET h v GET', 'HGETALL h'],
 ];
 const IN_MULTI = ['MULTI', 'GETDEL h', 'EXEC', 'HGETALL h'];
-const RAISE = encodeSetting({ name: 'featureLevel', value: 8 });
+const RAISE = encodeSetting({ name: 'featureLevel', value: 9 });
 
-const start = (): Scenario => startWritten(3, { settings: { featureLevel: 7 } }, 'string', 'v');
+const start = (): Scenario => startWritten(3, { settings: { featureLevel: 8 } }, 'string', 'v');
 
 /** Creates the hash, and returns what a node that knows its level answers. */
 function usualReplies(scenario: Scenario, commands: readonly string[]): string[] {
@@ -88,5 +88,5 @@ test('a raise in the log stops counting once another leader has replaced it', ()
   scenario.heal();
   scenario.converge();
   expect(scenario.state(id).loggedRaise).not.toBeNull();
-  expect(leastLevel(scenario.state(id))).toBe(7);
+  expect(leastLevel(scenario.state(id))).toBe(8);
 });

@@ -273,24 +273,6 @@ describe('cluster mode', () => {
     expect(clients.map(counts)).toEqual(own);
   });
 
-  test('below level 8 the master counts all subscribers, and a replica none after READONLY', () => {
-    const { leader, one, other, connect } = start({ ...CLUSTER_MODE, featureLevel: 7 });
-    const nodes = [leader, one, other];
-    for (const command of ['SUBSCRIBE c', 'SSUBSCRIBE c', 'PSUBSCRIBE c*']) {
-      for (const at of [leader, one]) connect(at).ask(command);
-    }
-    const counts = (client: ScriptedRedisClient) =>
-      ['NUMSUB c', 'SHARDNUMSUB c', 'NUMPAT'].map((it) => ask(client, `PUBSUB ${it}`)).join(' ');
-    const [all, none] = ['c,2 c,2 1', 'c,0 c,0 0'];
-    const clients = nodes.map(connect);
-    expect(clients.map(counts)).toEqual([all, all, all]);
-    for (const client of clients) client.ask('READONLY');
-    expect(clients.map(counts)).toEqual([all, none, none]);
-    clients[1]!.ask('READWRITE');
-    clients[2]!.ask('RESET');
-    expect(clients.map(counts)).toEqual([all, all, all]);
-  });
-
   test('has one master for all slots, and another after its death', () => {
     const { scenario, leader, one, other, connect, addressOf } = start(CLUSTER_MODE);
     const client = connect(one);

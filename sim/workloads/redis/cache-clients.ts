@@ -7,7 +7,6 @@
  * The reference store judges each eviction (check/reference/eviction.ts).
  */
 
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { evictionOf } from '../../../src/core/features/eviction/eviction.ts';
@@ -112,7 +111,6 @@ export class CacheClients {
   shrinkToSize(): boolean {
     const { groups, cluster } = this.#scenario;
     const stores = groups.flatMap((group) => cluster.reference(group) ?? []);
-    if (stores.some(({ settings }) => settings.featureLevel < SINCE.cacheSize)) return true;
     this.#isOperating = false;
     if (stores.every((store) => cacheBytesOf(store, 'cache:') <= LAST_SIZE)) return true;
     this.#change([
@@ -150,8 +148,7 @@ export class CacheClients {
       const share = Math.max(1_000, bytes + stream.pick([-2_000, 3_000, 3_000, 6_000, 6_000]));
       const changes = this.#settingsFor(stream.permille(100) ? 0 : share, stream.pick(SCOPES));
       const sizes = cluster.config.dense === null ? CACHE_SIZES : DENSE_CACHE_SIZES;
-      if (settings.featureLevel >= SINCE.cacheSize)
-        changes.push({ name: 'cacheSize', value: this.#sizes.pick(sizes) });
+      changes.push({ name: 'cacheSize', value: this.#sizes.pick(sizes) });
       this.#change(changes);
     }
   }

@@ -11,7 +11,6 @@
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { heldElements } from '../../../src/core/features/redelivery/draft-pops.ts';
 import { isRedeliveryOff } from '../../../src/core/features/redelivery/held-keys.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
@@ -105,9 +104,7 @@ export class QueueClients {
       : streams.stream('queue-database').pick(DATABASES);
     const { named, featureLevel } = scenario.knobs.settings;
     const hasPrefix = named.redeliverPrefixes.includes(QUEUE_PREFIX);
-    const hasDefaults =
-      featureLevel >= SINCE.defaultRedelivery &&
-      !isRedeliveryOff(named.redeliverPrefixes, featureLevel);
+    const hasDefaults = !isRedeliveryOff(named.redeliverPrefixes, featureLevel);
     this.#redelivers = hasPrefix || hasDefaults;
     this.#pops = [...POPS, ...(hasPrefix ? PLAIN_POPS : []), ...(hasDefaults ? JOB_POPS : [])];
     const client = [scenario, streams.stream('job-clients'), this.#database] as const;
@@ -179,7 +176,7 @@ export class QueueClients {
     this.#gone.push(...consumers.filter(({ open }) => open !== null));
     // A full quota can keep an element from going back.
     const isSettled = scenario.wait(() => this.#settleGone() === 0, { ...SETTLING, ms: 10_000 });
-    if (this.#mayRedeliver()) {
+    if (this.#redelivers) {
       const leaders = () =>
         scenario.groups.map((it) => scenario.replica(scenario.leader(it) ?? 0, it));
       const holdNothing = () =>
@@ -195,12 +192,6 @@ export class QueueClients {
     if (contents === null) return;
     for (const id of [...contents.values()].flat()) check.find(id);
     check.finish();
-  }
-
-  /** A run may also reach the level of default redelivery on its way. */
-  #mayRedeliver(): boolean {
-    const levels = this.#scenario.replicas().map(({ store }) => store.settings?.featureLevel ?? 0);
-    return this.#redelivers || Math.max(...levels) >= SINCE.defaultRedelivery;
   }
 
   /** Null: nothing was pushed, or the read has failed. */
@@ -340,7 +331,7 @@ export class QueueClients {
       consumer.open = null;
       this.#goOn(consumer.caller, 900, () => consumer.isLeaving || this.#pop(consumer));
       if (words[0] === 'BLMOVE') return;
-      if (this.#mayRedeliver()) this.#noteTaken(consumer, { words, sentUs }, reply);
+      if (this.#redelivers) this.#noteTaken(consumer, { words, sentUs }, reply);
       if (!this.#redelivers && isUncertain(reply)) this.check.mayLose += TAKEN_MAX;
       this.#scenario.cluster.probes.sometimes('element-awaited', elementsIn(reply).length > 0);
       for (const id of elementsIn(reply)) this.check.find(id);

@@ -4,13 +4,12 @@
  */
 
 import { HOLDINGS } from '../../core/apply/features.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { isDefaultQuota } from '../../core/default-quota.ts';
 import { standbyRoomBytes } from '../../core/engine/quota/margins.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { isSameRing } from '../../core/features/talk.ts';
 import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
-import { quotaMaxAt } from '../../core/settings.ts';
+import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { CATALOG, SCRIPTS } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { itemsOf } from '../contents.ts';
@@ -40,8 +39,7 @@ export async function chooseQuota(job: Job, first: StoreState, status: GroupStat
   if (!isQuotaFree(first, status)) {
     return status.quota === share ? share : named(status.quota, 'the cluster keeps its own');
   }
-  const most = quotaMaxAt(status.level);
-  if (share > most) return named(most, 'a group holds no more');
+  if (share > QUOTA_BYTES_MAX) return named(QUOTA_BYTES_MAX, 'a group holds no more');
   const isSpreadAgain =
     groups > 1 && (groups !== before || ringIn(status).spreadPrefixes !== source.spreadPrefixes);
   // etcd's keys can exceed the total: by a reserve, or because they had a group of their own.
@@ -49,11 +47,11 @@ export async function chooseQuota(job: Job, first: StoreState, status: GroupStat
   const mayNotFit = isSpreadAgain || (groups === 1 && hasOtherKeys);
   const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;
   if (needed <= share) return groups === before ? share : named(share, null);
-  return named(quotaFor(needed, status), `the fullest group needs ${sizeText(needed)}`);
+  return named(quotaFor(needed), `the fullest group needs ${sizeText(needed)}`);
 }
 
-const quotaFor = (needed: number, { level }: GroupStatus): number =>
-  Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, quotaMaxAt(level));
+const quotaFor = (needed: number): number =>
+  Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, QUOTA_BYTES_MAX);
 
 const totalOf = ({ settings }: StoreState): number =>
   settings!.quotaBytes * dataGroupCount(settings!.groupCount);
@@ -80,7 +78,7 @@ export async function enlargeQuota(
   { quota, isFree }: { readonly quota: number; readonly isFree: boolean },
 ): Promise<number> {
   const groups = dataGroupCount(status.groups);
-  const raised = quotaFor(await fullestBytes(job, loaded, status), status);
+  const raised = quotaFor(await fullestBytes(job, loaded, status));
   if (raised <= quota) return quota;
   const risk = hasEqualRoom(loaded, status, quota)
     ? 'as its cluster did'
@@ -95,7 +93,7 @@ export async function enlargeQuota(
 }
 
 /**
- * Whether the target holds this group of the backup as its cluster did. From feature level 8 on, a
+ * Whether the target holds this group of the backup as its cluster did. A
  * restore may use the margins beyond the quota, and indexes wait for room. Only a quota that was lowered
  * later leaves more keys than that.
  */
@@ -105,7 +103,7 @@ export function hasEqualRoom(state: StoreState, status: GroupStatus, quota: numb
     ? settings.quotaBytes
     : totalOf(state);
   const keysFit = standbyRoomBytes(state) + (state.hooks.derived?.bytes ?? 0) >= 0;
-  return status.level >= SINCE.wholeCopies && quota >= needed && keysFit;
+  return quota >= needed && keysFit;
 }
 
 function totalText(quota: number, groups: number): string {

@@ -305,10 +305,10 @@ test.each([1, 4])(
 );
 
 test.each([
-  [4, 7],
-  [5, 8],
-  [6, 7],
-  [8, 7],
+  [4, 8],
+  [5, 9],
+  [7, 8],
+  [9, 8],
 ])('an archive of feature level %d restores into level %d', async (from, to) => {
   const [source, place] = [await LoneNode.boot({ featureLevel: from }), new MemoryPlace()];
   const target = await LoneNode.boot({ featureLevel: to, awaitsRestore: to > from });

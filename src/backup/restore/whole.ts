@@ -238,10 +238,10 @@ class WholeRestore {
 
   /** The backup keeps every key, so this is no reason to leave the cluster closed. */
   async #noteEviction(): Promise<void> {
-    const { quota, level, named = '{}' } = await this.#job.target.status(0);
+    const { quota, named = '{}' } = await this.#job.target.status(0);
     const { maxmemory = 0, maxmemoryPolicy: policy }: Partial<NamedSettings> = JSON.parse(named);
-    const layout = { hasHome: this.#filler.ring.homeGroup !== null, level };
-    const memory = memoryWith({ quota, maxmemory, policy }, this.#bytes, layout);
+    const hasHome = this.#filler.ring.homeGroup !== null;
+    const memory = memoryWith({ quota, maxmemory, policy }, this.#bytes, hasHome);
     const eviction = evictionOf('the cluster', memory);
     if (eviction !== null) this.#job.account.progress.say(`note: ${eviction}`);
   }
@@ -399,10 +399,9 @@ class WholeRestore {
       await target.write(0, [['BACKUP', 'BEGIN', group, this.#attempt, floor]]);
       this.isClosed = true;
     }
-    // The backup may exceed its quota by this reserve. A lower level would keep other keys out of it.
+    // The backup may exceed its quota by this reserve.
     const { etcdReserve } = this.report.lateSettings;
-    if (etcdReserve !== undefined && this.#status.level >= SINCE.wholeCopies)
-      await this.#set({ etcdReserve });
+    if (etcdReserve !== undefined) await this.#set({ etcdReserve });
     for (const { begin } of this.#restorers.values())
       if (begin) await converse(begin(state, latest));
   }

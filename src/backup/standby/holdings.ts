@@ -69,7 +69,6 @@ export function standbyOf(
     sourceRing: ringOf(sources[0]!.settings!),
     reader: serverOf(connection),
     ask: fence.ask,
-    level: () => requesting(() => fence.level()),
     sealOf(state) {
       const { phase, attempt } = followRecordOf(state);
       return phase === 'sealed' ? attempt : '';

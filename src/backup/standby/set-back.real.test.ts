@@ -40,7 +40,7 @@ async function passed(featureLevel: number, groupCount = 1) {
 }
 
 test('a running importer stops, the mismatch stays on record, and force replaces the copy', async () => {
-  const { source, target, sides, progress, follow, ended, putBack } = await followed(7);
+  const { source, target, sides, progress, follow, ended, putBack } = await followed(8);
   const ending = expect(ended()).rejects.toThrow(DIVERGED);
   await putBack();
   await write(source, 'new', 40);
@@ -60,7 +60,7 @@ test('a running importer stops, the mismatch stays on record, and force replaces
 });
 
 test('a compacted log tells too, also for the marks of an earlier version', async () => {
-  const { source, target, sides, progress, follow } = await passed(7, 3);
+  const { source, target, sides, progress, follow } = await passed(8, 3);
   await source.compact();
   const sink = await CommandSink.begin(sides.fence);
   await sink.editMarks(({ facts, ...mark }) => {
@@ -74,7 +74,7 @@ test('a compacted log tells too, also for the marks of an earlier version', asyn
 });
 
 test('the record ends when the source has the right disk again', async () => {
-  const { source, target, follow, miss, differences, putBack } = await followed(7);
+  const { source, target, follow, miss, differences, putBack } = await followed(8);
   await miss(async () => {});
   const putForward = await source.copy();
   await putBack();
@@ -86,7 +86,7 @@ test('the record ends when the source has the right disk again', async () => {
 });
 
 test('an importer notices that its standby has gone back, although the source is idle', async () => {
-  const { source, target, caughtUp } = await followed(7);
+  const { source, target, caughtUp } = await followed(8);
   const putBack = await target.copy();
   await write(source, 'late', 1);
   await caughtUp();

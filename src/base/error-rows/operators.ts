@@ -120,8 +120,8 @@ export const NODES = {
   ),
   DATA_DIR_TOO_OLD: notApplied(
     EXIT.ERROR,
-    'The data is at a feature level below 7, at which this version does not serve.',
-    'Start the nodes once with `--raise-level`. That cannot be undone: releases before 0.7.0 cannot open the data afterwards.',
+    'The data is at a feature level below 8, at which this version does not serve.',
+    'Start the nodes once with `--raise-level`. That cannot be undone: releases before 0.8.0 cannot open the data afterwards.',
   ),
   WAL_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,

@@ -112,7 +112,6 @@ test.each([
   ['tls: require\ntls-cert: missing.crt', 'BAD_CERTIFICATE'],
   ['admin-password-file: missing', '--admin-password-file: '],
   ['quota: 1025GiB', 'more than 1TiB'],
-  ['quota: 17GiB\nfeature-level: 7', 'more than 16GiB'],
 ])('the check refuses %j', async (content, cause) => {
   const result = await check(content);
   expect(result).toEqual({ status: 2, text: expect.stringContaining(cause) });

@@ -79,19 +79,10 @@ test.each(['redis://ops:crocus@', 'etcd://ops:crocus@', 'apex://ops@'])(
   },
 );
 
-test.each([
-  [7, 1],
-  [8, 5],
-])(
-  'at level %i, a home group takes %i jobs with a maxmemory of six',
-  async (featureLevel, jobs) => {
-    const named = { ...WITH_HOME.named, maxmemory: 3 * MIB };
-    const node = await LoneNode.boot({ ...WITH_HOME, named, featureLevel });
-    for (const key of ['queue', 'cache:1'])
-      for (let job = 0; job < 6; job++) await send(node, `RPUSH ${key} ${JOB}`);
-    expect([await send(node, 'LLEN queue'), await send(node, 'LLEN cache:1')]).toEqual([
-      `${jobs}`,
-      '1',
-    ]);
-  },
-);
+test('a home group takes five jobs with a maxmemory of six', async () => {
+  const named = { ...WITH_HOME.named, maxmemory: 3 * MIB };
+  const node = await LoneNode.boot({ ...WITH_HOME, named });
+  for (const key of ['queue', 'cache:1'])
+    for (let job = 0; job < 6; job++) await send(node, `RPUSH ${key} ${JOB}`);
+  expect([await send(node, 'LLEN queue'), await send(node, 'LLEN cache:1')]).toEqual(['5', '1']);
+});

@@ -141,12 +141,12 @@ test('no cluster forms with settings that contradict each other', () => {
 });
 
 test('512MB keeps its meaning at each entrance', async () => {
-  const node = await boot('--feature-level', '7');
+  const node = await boot('--feature-level', '8');
   const redis = connect(node);
   expect(await redis('CONFIG', 'SET', 'timeout', '0', 'maxmemory', '512MB')).toBe('OK');
   expect((await http(node)).maxmemory).toBe(512 * 2 ** 20);
   expect(await kv(node, 'config', 'set', 'maxmemory', '512MB')).toContain('512000000');
-  expect(await redis('CONFIG', 'SET', 'feature-level', '8')).toMatch(/use kv config set/);
+  expect(await redis('CONFIG', 'SET', 'feature-level', '9')).toMatch(/use kv config set/);
 });
 
 test('a file or a variable gives default a password, which must not be empty', async () => {

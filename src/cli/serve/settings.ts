@@ -63,7 +63,7 @@ export function formationProblem(settings: SettingValues): Failure | null {
     const detail = `--etcd-reserve must be less than the quota of ${exactSizeText(quota)}. Raise --quota too`;
     return { code: 'BAD_SETTING', detail };
   }
-  if (maxmemory <= quota * groups) return checkQuota(quota, settings.featureLevel);
+  if (maxmemory <= quota * groups) return checkQuota(quota);
   const [wanted, total] = [maxmemory, quota * groups].map(exactSizeText);
   const detail = `--maxmemory ${wanted} is more than the cluster's quota of ${total}. Raise --quota too`;
   return { code: 'BAD_SETTING', detail };

@@ -77,9 +77,6 @@ test('an idle source, a lost source and a dead importer look different, and none
     source: sides.origin.name,
   });
   expect(await page(target, '/metrics')).toContain(`apex_standby{source="${sides.origin.name}"} 1`);
-  // A peer of 0.7.0 needs these two fields during an upgrade.
-  expect(JSON.parse(await page(target, '/api/v1/status')).standby.takesReports).toBe(true);
-  expect(JSON.parse(await page(target, '/api/v1/peer/members')).levelAdvice).toBeNull();
   expect(await page(target, '/health')).not.toContain(sides.origin.name);
   expect(JSON.parse(await page(source, '/api/v1/cluster/fetches')).groups).toEqual([
     { group: 0, snapshotAgeMs: null, logAgeMs: null },

@@ -87,12 +87,10 @@ export class AdminConnections {
     return this.#connected.filter((_, at) => late[at]).map(addressText);
   }
 
-  /** The nodes below feature level `below` that admit a peer without a certificate. */
-  async unprotected(below = Number.POSITIVE_INFINITY): Promise<string[]> {
+  /** The nodes that admit a peer without a certificate. */
+  async unprotected(): Promise<string[]> {
     const infos = await Promise.all(this.#connected.map(infoOf));
-    const isOpen = (at: number): boolean =>
-      infos[at]?.get('apex_peers_protected') === '0' &&
-      !(Number(infos[at].get('apex_feature_level')) >= below);
+    const isOpen = (at: number): boolean => infos[at]?.get('apex_peers_protected') === '0';
     return this.#connected.filter((_, at) => isOpen(at)).map(addressText);
   }
 

@@ -1,7 +1,6 @@
 /**
  * No change of users removes the last admin. From the capability `securedEntrances` on, apply checks
- * this, so two requests that each leave one admin cannot both succeed. Below it, only the node that
- * receives the change does.
+ * this, so two requests that each leave one admin cannot both succeed.
  *
  * An admin without a password can log in only with a certificate. Apply cannot know whether one exists,
  * so it counts such an admin, unless the change itself takes the password. The node that receives the

@@ -33,8 +33,6 @@ export class Rows {
   /** The next row of a transaction, and the end of the rows that may be read. */
   at = 0;
   end = 0;
-  /** Only with replies: an observed key existed or was written. */
-  isTouched = false;
   #isSingleUnread = false;
   #lane: ResultLane | null = null;
   #row = 0;
@@ -61,9 +59,7 @@ export class Rows {
   /** Starts before the first reply of commands that were sent as words. */
   beginReplies(lane: ResultLane, row: number): void {
     this.begin(lane, row, true);
-    if (this.status !== STATUS.VALUE) return;
-    this.isTouched = (getU32BE(this.source, this.at + 8) & RESULT_FLAG.TOUCHED) !== 0;
-    this.at += RESULT_HEAD_BYTES;
+    if (this.status === STATUS.VALUE) this.at += RESULT_HEAD_BYTES;
   }
 
   /** Starts before the first of the rows that fill `source` up to `end`. */

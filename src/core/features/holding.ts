@@ -167,8 +167,6 @@ export interface Standby extends Voice {
   readonly reader: Server;
   /** Asks on the connection that writes, whose user has the right `admin`. */
   readonly ask: Ask;
-  /** Returns the standby's feature level, which may be below the source's. */
-  level(): Talk<number>;
   /** Writes the rows at once, outside any step. Each request is one command: `head`, and then some rows. */
   writeJoined(head: Words, rows: Iterable<Words>): Talk;
   /** Returns the attempt of the cut-over that has sealed this group of the source, or the empty text. */

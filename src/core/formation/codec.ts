@@ -10,7 +10,7 @@ import { areSpreadPrefixes } from '../spread-prefixes.ts';
 import type { Status } from './state.ts';
 
 export const STATUS_TYPE = 1;
-/** From level 8 on, this message precedes an empty node's status. Its body is the free disk space, as a u64. */
+/** This message precedes an empty node's status. Its body is the free disk space, as a u64. */
 export const DISK_TYPE = 2;
 export const IDS_MAX = 64;
 

@@ -11,20 +11,14 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { type Denied, denialText, explainDenial } from '../access/check.ts';
 import { commandIn, UNKNOWN_NAME } from '../access/command-rules.ts';
 import type { AccessEvent, PasswordAnswer, PasswordJob, Secret } from '../access/events.ts';
-import { closingCommands, linesAfter, type Words } from '../access/first-users.ts';
-import {
-  LAST_ADMIN,
-  leavesOnlyCertificates,
-  ONLY_CERTIFICATES,
-  removesLastAdmin,
-} from '../access/last-admin.ts';
+import { closingCommands, linesAfter } from '../access/first-users.ts';
+import { leavesOnlyCertificates, ONLY_CERTIFICATES } from '../access/last-admin.ts';
 import { isPublicAddress } from '../access/outsiders.ts';
 import { DEFAULT_USER, isUserName } from '../access/record.ts';
 import { RefusalLog } from '../access/refusal-log.ts';
 import { applyRule, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
 import { isOpenToStrangers } from '../access/strangers.ts';
 import { type Identity, LOCAL_ADMIN, newIdentity, type User, Users } from '../access/users.ts';
-import { SINCE } from '../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
 import { redacted } from '../commands/audit.ts';
 import { COMMAND, type Command, hasFlag, type Traits } from '../commands/row.ts';
@@ -90,8 +84,6 @@ const NO_LOGIN_AT_SENTINEL: Refusal = {
     'or run: kv config set sentinel-without-login on',
 };
 
-const RECENT_CHANGES_MAX = 32;
-
 const HAS_PASSWORD_FLAG =
   'this node was given a password, and would close the cluster again; first restart the nodes ' +
   'without --requirepass-file, APEX_REQUIREPASS and --admin-password-file';
@@ -132,8 +124,6 @@ export class AccessControl {
     UNKNOWN;
   /** The job of the request that has just returned 'wait'. */
   #asked: PasswordJob | null = null;
-  /** The latest changes of users that this node has passed on below the capability `securedEntrances`. */
-  #recentChanges: readonly Words[] = [];
   readonly #vocabulary: Vocabulary;
 
   constructor(vocabulary: Vocabulary) {
@@ -283,17 +273,9 @@ export class AccessControl {
     const { lines: before, firstUsers } = this.users;
     const after = linesAfter(before, words);
     if (closingCommands(after, firstUsers).length > 0) return HAS_PASSWORD_FLAG;
-    const change = { before, after };
-    if (!login.isEncrypted && leavesOnlyCertificates(change)) return ONLY_CERTIFICATES;
-    if (this.#vocabulary.level() >= SINCE.securedEntrances) return null;
-    const recent = [...this.#recentChanges, words];
-    // A pipeline may have added an admin that this node has not applied yet.
-    const isLockedOut =
-      removesLastAdmin(change) &&
-      removesLastAdmin({ before, after: recent.reduce(linesAfter, before) });
-    if (isLockedOut) return LAST_ADMIN;
-    this.#recentChanges = recent.slice(-RECENT_CHANGES_MAX);
-    return null;
+    return !login.isEncrypted && leavesOnlyCertificates({ before, after })
+      ? ONLY_CERTIFICATES
+      : null;
   }
 
   /** Call it after a method has returned 'wait'. */

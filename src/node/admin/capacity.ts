@@ -1,6 +1,5 @@
 /** Gathers a node's `Capacity`, from which INFO, metrics, the CLI and the dashboard take their figures. */
 import { sumOf } from '../../base/lists.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { byShare, type Capacity, type Limit } from '../../core/capacity.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
@@ -54,8 +53,7 @@ function settingLimitOf(store: StoreState): Limit {
  * every node with a backlog or a cache would seem nearly full, because it uses its whole budget.
  */
 function yieldingBytesOf(node: CapacityView, store: StoreState, isExhausted: boolean): number {
-  const canMove = !isExhausted && store.settings!.featureLevel >= SINCE.valueFiles;
-  const largeBytes = canMove ? store.slab.bytesOfRecordsFrom(node.config.coldValueBytesMin) : 0;
+  const largeBytes = isExhausted ? 0 : store.slab.bytesOfRecordsFrom(node.config.coldValueBytesMin);
   const eviction = evictionOf(store);
   const evictableBytes = eviction?.isExhausted === false ? eviction.census.evictableBytes : 0;
   const share = Math.min(1, evictableBytes / Math.max(1, logicalBytes(store)));

@@ -11,7 +11,6 @@
  *    Only that member's next poll tells how much memory a step has freed.
  * 5. With a home group, the shares of `maxmemory` add up to twice as much. Above it, all groups shrink in proportion.
  */
-import { SINCE } from '../../core/capabilities.ts';
 import { evictionOf } from '../../core/features/eviction/public.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import type { Settings } from '../../core/types.ts';
@@ -30,10 +29,11 @@ const STEP_SHARE = 1 / 128;
 
 /** What so many replicas with caches may hold together on this node (rules 1 and 2). */
 export function sharedBytes({ config }: CommonView, settings: Settings, replicas: number): number {
-  const { named, groupCount, featureLevel } = settings;
+  const { named, groupCount } = settings;
   if (named.cacheSize > 0) return (named.cacheSize * replicas) / dataGroupCount(groupCount);
-  const hasOnlyPolicy = named.maxmemory === 0 && featureLevel >= SINCE.cacheSize;
-  return hasOnlyPolicy ? MEMORY_SHARE * config.storeMemoryBytesMax : Number.POSITIVE_INFINITY;
+  return named.maxmemory === 0
+    ? MEMORY_SHARE * config.storeMemoryBytesMax
+    : Number.POSITIVE_INFINITY;
 }
 
 /** The size above which a group's cache must shrink now (rule 3). */

@@ -53,7 +53,7 @@ export function stepFormation(node: MembershipView, event: FormationEvent): void
   formation.step(state, event, node.now, out);
   for (const { to, status } of out.statuses) {
     const head = { channel: CHANNEL.FORMATION, type: STATUS_TYPE, group: 0 };
-    if (status.isEmpty && (node.levels.ofId(to) ?? 0) >= SINCE.memoryLimits) {
+    if (status.isEmpty) {
       const freeBytes = encodeIndex(node.ports.disk.freeBytes() as LogIndex);
       node.peers!.send({ id: to, store: ANY_STORE }, { ...head, type: DISK_TYPE }, [freeBytes]);
     }
@@ -155,7 +155,7 @@ function writeFormation(
   const featureLevel = Math.min(asked.featureLevel, ...levels);
   const hasOwnSecrets = featureLevel >= SINCE.ownHashSecrets;
   const settings = { ...asked, clusterId, tableSeed, hasOwnSecrets, featureLevel };
-  if (node.config.takesQuotaFromDisks && featureLevel >= SINCE.memoryLimits) {
+  if (node.config.takesQuotaFromDisks) {
     const offers = voters.flatMap(({ id }) => node.space.offeredBytes.get(id) ?? []);
     const freeBytes = Math.min(node.ports.disk.freeBytes(), ...offers);
     const quotaBytes = quotaForDisk(freeBytes, dataGroupCount(asked.groupCount), voters.length);

@@ -1,7 +1,6 @@
 /** What this node knows of the others: who is present, who is dead, and the planner's input. */
 
 import type { NodeId } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import type { Host, Layout } from '../../core/placement/planner.ts';
 import { allMoves, type Homes, withMove } from '../../core/placement/planner.ts';
 import type { Move, Placement } from '../../core/placement/record.ts';
@@ -9,7 +8,6 @@ import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
 import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Neighbour } from '../cluster/placement.ts';
 import { catalogMembers } from '../common.ts';
-import { knownLevel } from '../replication/feature-level.ts';
 import { freshAnnouncement } from '../route.ts';
 import type { HostsView } from './view.ts';
 
@@ -134,6 +132,6 @@ export function plannedMoves(
 
 /** Estimates what a replica must keep in memory. Where values may leave, that is its keys and a stub for each KiB. */
 function memoryNeededBy(node: HostsView, { keys, bytes }: { keys: number; bytes: number }): number {
-  const hasFiles = knownLevel(node) >= SINCE.memoryLimits && node.config.memoryLimitBytes > 0;
+  const hasFiles = node.config.memoryLimitBytes > 0;
   return hasFiles ? Math.min(bytes, 2 * KEY_OVERHEAD_BYTES * keys + bytes / 16) : bytes;
 }

@@ -11,7 +11,6 @@
  * 4. The entries' ceilings end the reserve after four margins of the memory or the disks (storage/room.ts).
  */
 
-import { SINCE } from '../../core/capabilities.ts';
 import {
   COMMAND_FLAG,
   FLAGS_AT,
@@ -22,9 +21,7 @@ import {
 } from '../../core/command.ts';
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import { marginOf } from '../../core/engine/quota/margin-size.ts';
-import type { StoreState } from '../../core/engine/state.ts';
 import {
   heldPopsOf,
   type MarkedJobs,
@@ -71,12 +68,10 @@ export function mayUseReserve(node: ProposingView, group: Group, request: Routed
   return (flags & COMMAND_FLAG.AFTER_POP) !== 0 && !isOverfull(node, group);
 }
 
-const isInUse = (store: StoreState, { operation }: RoutedRequest): boolean =>
-  operation === OPERATION.COMMANDS && hasCapability(store, SINCE.popsNeedRoom);
-
 /** Whether the request is a blocked client's attempt that must wait (rule 2). */
 export function lacksRoom(node: ProposingView, group: Group, request: RoutedRequest): boolean {
-  if (!isInUse(group.store, request) || usedReserve(node, group) <= POPS_WAIT_MARGINS) return false;
+  if (request.operation !== OPERATION.COMMANDS || usedReserve(node, group) <= POPS_WAIT_MARGINS)
+    return false;
   const head = newCommandView();
   readCommand(request.source, request.at, request.at + request.bytes, head);
   if (head.keyBytes !== LABEL_BYTES && head.keyBytes !== LABELLED_TICKET_BYTES) return false;
@@ -88,7 +83,7 @@ export function lacksRoom(node: ProposingView, group: Group, request: RoutedRequ
 export function markIfRecord(node: ProposingView, group: Group, request: RoutedRequest): void {
   const { store } = group;
   const { takenJobs } = heldPopsOf(store);
-  if (takenJobs.generations.length === 0 || !isInUse(store, request)) return;
+  if (takenJobs.generations.length === 0 || request.operation !== OPERATION.COMMANDS) return;
   const job = quotedJob(node, takenJobs.generations, request);
   if (job === null) return;
   if (usedReserve(node, group) > LAST_RECORD_MARGINS) {

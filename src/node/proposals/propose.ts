@@ -6,9 +6,7 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { evictionOf } from '../../core/features/eviction/public.ts';
 import { addOrigin, ORIGIN_BYTES, ORIGINS_MAX } from '../../core/forward/origins.ts';
@@ -27,7 +25,6 @@ import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/replies.ts';
-import { withTicketKey } from '../requests/ticket-key.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { forgetRooms, pauseBuilds, refusalIn, roomOf } from '../storage/room.ts';
@@ -72,8 +69,7 @@ function addWithoutRoom(
   if (refusal !== null) refuseOne(node, request.requester, request.slot, refusal);
   else if ((isOfMemory || ceilings !== null) && mayUseReserve(node, group, request))
     appendToBatch(node, group, request);
-  else if (isOfMemory && hasCapability(group.store, SINCE.memoryLimits))
-    appendWithFlags(node, group, request, NO_GROWTH | FOR_MEMORY);
+  else if (isOfMemory) appendWithFlags(node, group, request, NO_GROWTH | FOR_MEMORY);
   else if (node.summary.read(request).hasScripts) appendWithFlags(node, group, request, NO_GROWTH);
   else refuseOne(node, request.requester, request.slot, code);
 }
@@ -84,12 +80,8 @@ function appendWithFlags(node: ProposingView, group: Group, request: RoutedReque
   appendToBatch(node, group, copy);
 }
 
-export function appendToBatch(node: ProposingView, group: Group, given: RoutedRequest): void {
-  const flags = given.source[given.at + FLAGS_AT]!;
-  if (group.store.isNearlyFull) markIfRecord(node, group, given);
-  const hasEarlyTicket =
-    (flags & COMMAND_FLAG.TICKET) !== 0 && !hasCapability(group.store, SINCE.defaultRedelivery);
-  const request = hasEarlyTicket ? withTicketKey(given, null) : given;
+export function appendToBatch(node: ProposingView, group: Group, request: RoutedRequest): void {
+  if (group.store.isNearlyFull) markIfRecord(node, group, request);
   const { source, at, bytes, requester, slot } = request;
   wake(node, group);
   if (isRead(request.operation)) {

@@ -10,12 +10,10 @@
  */
 
 import { CHANNEL_BYTES_MAX } from '../../core/access/channels.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { type Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CONDITION_BYTES, CONDITION_KIND, withCondition } from '../../core/commands/payload.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { COUNTED, ROW_HEAD_BYTES, SubscriberCounts } from '../../core/features/pubsub/public.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
@@ -46,7 +44,7 @@ export function withSubscriberCounts(
   request: RoutedRequest,
 ): RoutedRequest | null {
   const store = (route.replica ?? findGroup(node, CATALOG_GROUP))?.store;
-  if (!store?.settings || !hasCapability(store, SINCE.fullerScripts)) return request;
+  if (!store?.settings) return request;
   const all = allTopics(node);
   const counts = all.length === 0 ? null : countsFor(node, store, request, all);
   if (counts === null) return request;

@@ -15,8 +15,8 @@ export function allTopics(
   { pubsub: { subscribers, remotes } }: CountingView,
   reach: Reach = 'cluster',
 ): Topics[] {
-  const all = reach !== 'none' && subscribers.topics.bytes > 0 ? [subscribers.topics] : [];
-  if (reach !== 'cluster') return all;
+  const all = subscribers.topics.bytes > 0 ? [subscribers.topics] : [];
+  if (reach === 'node') return all;
   for (const { topics } of remotes.byNode.values()) if (topics.bytes > 0) all.push(topics);
   return all;
 }

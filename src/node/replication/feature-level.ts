@@ -183,6 +183,5 @@ export function levelRefusal(
   if (isWithin(node, level, request)) return null;
   // The entry that raised the level may be among those that a new leader has yet to apply.
   const isBehind = raft.leading !== null && store.appliedIndex < raft.leading.noopIndex;
-  // A node adds counts once it has seen the raise, which may not have reached this group yet.
-  return isBehind || node.summary.read(request).hasCounts ? 'UNAVAILABLE' : 'FEATURE_LEVEL_TOO_LOW';
+  return isBehind ? 'UNAVAILABLE' : 'FEATURE_LEVEL_TOO_LOW';
 }

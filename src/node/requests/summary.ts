@@ -77,8 +77,6 @@ export class Summary {
   flags = 0;
   /** Only after `read`: the lowest feature level that can run it. */
   level = 0;
-  /** Only after `read`: a node has added the counts of subscribers for its scripts. */
-  hasCounts = false;
   /** The most that it may add to the quota, in bytes: what it holds, and what it may copy or pad. */
   growth = 0;
   expansion = 0;
@@ -296,7 +294,6 @@ export class Summary {
     this.#begin(ring);
     this.growth = size + KEY_OVERHEAD_BYTES;
     this.level = database !== 0 || isCommandList(operation) ? SINCE.commandWords : 0;
-    this.hasCounts = false;
     if (isTransaction(operation)) {
       this.level = Math.max(this.level, SINCE.transactions);
       this.#readSteps(null);
@@ -304,7 +301,6 @@ export class Summary {
     else if (!isCommandList(operation)) this.#noteKey(source, keyAt, keyBytes);
     else if (this.#list.validate(source, valueAt, valueAt + valueBytes) === null) {
       this.level = Math.max(this.level, this.#list.level);
-      this.hasCounts = this.#list.hasCounts;
       this.#readWords(null);
     }
   }

@@ -1,4 +1,4 @@
-/** Puts the ticket of a held pop into the key of a request's command, and takes it out again. */
+/** Puts the ticket of a held pop into the key of a request's command. */
 import { concatBytes } from '../../base/bytes.ts';
 import {
   authorEnd,
@@ -11,8 +11,8 @@ import type { RoutedRequest } from '../group-state/batch.ts';
 
 const { AUTHOR, TICKET } = COMMAND_FLAG;
 
-/** The command is COMMANDS without a session, and keeps its author. With null it loses its ticket. */
-export function withTicketKey(request: RoutedRequest, ticket: Uint8Array | null): RoutedRequest {
+/** The command is COMMANDS without a session, and keeps its author. */
+export function withTicketKey(request: RoutedRequest, ticket: Uint8Array): RoutedRequest {
   const { operation, source, at, bytes } = request;
   const view = newCommandView();
   readCommand(source, at, at + bytes, view);
@@ -20,8 +20,8 @@ export function withTicketKey(request: RoutedRequest, ticket: Uint8Array | null)
   const author = source.subarray(view.keyAt, authorEnd(view));
   const command = encodeCommand({
     operation,
-    flags: isSigned && ticket !== null ? view.flags | TICKET : view.flags & ~TICKET,
-    key: ticket === null ? author : isSigned ? concatBytes([author, ticket]) : ticket,
+    flags: isSigned ? view.flags | TICKET : view.flags,
+    key: isSigned ? concatBytes([author, ticket]) : ticket,
     value: source.subarray(view.valueAt, view.valueAt + view.valueBytes),
   });
   return { ...request, source: command, at: 0, bytes: command.length };

@@ -25,14 +25,13 @@
  */
 
 import { type Millis, millis } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { ALLOCATED_BYTES_MAX } from '../../core/engine/table/blocks.ts';
 import { logicalBytes, storedBytes } from '../../core/engine/totals.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { encodeShort, REPAIR_TYPE } from '../../core/repair/codec.ts';
-import { MEMORY_QUOTA_BYTES_MAX, QUOTA_BYTES_MAX, quotaMaxAt } from '../../core/settings.ts';
+import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import { type Group, isLeading } from '../group.ts';
@@ -241,23 +240,17 @@ export function isRefusedForSpace(node: LogSpaceView, group: Group, operation: n
 
 /**
  * Whether the state would outgrow its address space, or a quota that only an earlier version allowed.
- * The leader checks this before proposing, because replicas differ in what they keep in memory, and
- * in their versions.
+ * The leader checks this before proposing, because replicas differ in what they keep in memory.
  */
 export function exceedsQuotaMax({ store }: Group, operation: number): boolean {
   if (store.settings === null) return false;
-  const { quotaBytes, featureLevel } = store.settings;
+  const { quotaBytes } = store.settings;
   const { blocks } = store.slab;
-  const hasLargeQuotas = featureLevel >= SINCE.largeQuotas;
   // Every request comes here, so the usual answer takes no call.
-  const isFar = hasLargeQuotas
-    ? quotaBytes <= QUOTA_BYTES_MAX && blocks.reservedBytes < ALLOCATED_BYTES_MAX
-    : quotaBytes <= MEMORY_QUOTA_BYTES_MAX / 4;
+  const isFar = quotaBytes <= QUOTA_BYTES_MAX && blocks.reservedBytes < ALLOCATED_BYTES_MAX;
   if (isFar || isRead(operation) || FREEING.has(operation)) return false;
-  const most = quotaMaxAt(featureLevel);
-  if (quotaBytes > most && logicalBytes(store) >= most) return true;
-  // An earlier version needs addresses for two states, also if their pages are mostly empty.
-  return hasLargeQuotas ? blocks.isShortOfAddresses : storedBytes(store) >= 1.5 * most;
+  if (quotaBytes > QUOTA_BYTES_MAX && logicalBytes(store) >= QUOTA_BYTES_MAX) return true;
+  return blocks.isShortOfAddresses;
 }
 
 function quorumHasSpace(

@@ -179,16 +179,11 @@ function report(node: StorageView, levelBefore: number): void {
   const { requestMemoryBytes } = node.config;
   const settings = findGroup(node, CATALOG_GROUP)?.store.settings ?? null;
   memory.reportAt = millis(node.now + REPORT_MS);
-  const hasLevel = settings !== null && settings.featureLevel >= SINCE.memoryLimits;
-  const isTooSmall = hasLevel && requestMemoryBytes < settings.named.requestMemoryBytes;
+  const isTooSmall = settings !== null && requestMemoryBytes < settings.named.requestMemoryBytes;
   if (Math.max(memory.level, levelBefore) === MEMORY.AMPLE && !isTooSmall) return;
   const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.MEMORY, group: 0 };
   const body = encodeMemory({ level: memory.level, requestMemoryBytes });
-  for (const member of otherMembers(node)) {
-    // An earlier version ignores the report, but counts it as a bad frame.
-    const knowsReports = hasLevel || (node.levels.of(member) ?? Infinity) >= SINCE.memoryLimits;
-    if (knowsReports) node.peers!.send(member, head, [body]);
-  }
+  for (const member of otherMembers(node)) node.peers!.send(member, head, [body]);
 }
 
 export function noteMemoryReport(node: LogSpaceView, member: Member, heard: MemoryReport): void {

@@ -2,15 +2,11 @@
 
 import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { isLackOfRoom } from '../../core/ceilings.ts';
 import { TYPE } from '../../core/commands/collection.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { NEXT_REPLY } from '../../core/commands/replies.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
 import { endAttempt } from '../redelivery/attempts.ts';
 import { beginPop, noteWords } from '../redelivery/tickets.ts';
 import { lostQuorumOf } from '../requests/park.ts';
@@ -134,7 +130,7 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
       const isHeld =
         pop !== null && endAttempt(node, pop, outcome, hasClient(node, waiter) ? connection : null);
       if (isEarly && hasFailed(outcome)) giveUpShare(node, waiter);
-      else if (!isStream && !waiter.isOver && lacksRoom(node, outcome)) awaitRoom(node, waiter);
+      else if (!isStream && !waiter.isOver && lacksRoom(outcome)) awaitRoom(node, waiter);
       else if (typeof outcome === 'string') retry(node, waiter, outcome);
       else if (!hasClient(node, waiter)) {
         if (kind === 'pop' && !isHeld) returns.add(waiter, queue.route, outcome);
@@ -162,13 +158,10 @@ function giveUpShare(node: WaitersView, waiter: Waiter): void {
   markKeys(node, waiter);
 }
 
-function lacksRoom(node: WaitersView, outcome: Result | ErrorCode): boolean {
-  const isRefused =
-    typeof outcome === 'string'
-      ? outcome === 'QUOTA_EXCEEDED'
-      : isLackOfRoom(outcome.lane.status[outcome.row]!);
-  return isRefused && hasCapability(findGroup(node, CATALOG_GROUP)!.store, SINCE.popsNeedRoom);
-}
+const lacksRoom = (outcome: Result | ErrorCode): boolean =>
+  typeof outcome === 'string'
+    ? outcome === 'QUOTA_EXCEEDED'
+    : isLackOfRoom(outcome.lane.status[outcome.row]!);
 
 /** The element stays in its queue. An error would end the workers of Celery and RQ. */
 function awaitRoom(node: WaitersView, waiter: Waiter): void {

@@ -4,7 +4,7 @@ import { folderOfTest } from '../../runtime/testing/folders.ts';
 import { DOCTOR_PATH } from './routes.ts';
 import type { ClusterExamination } from './types.ts';
 
-test('a silent member has the fields by which `kv doctor` of 0.7.0 recognises it', async () => {
+test('a silent member is listed without an examination', async () => {
   const members = await bootCluster(folderOfTest(), 3, { hasUsualPorts: true });
   const [asked, other, silent] = members;
   try {
@@ -14,7 +14,7 @@ test('a silent member has the fields by which `kv doctor` of 0.7.0 recognises it
       `http://127.0.0.1:${asked!.listeners.ports.httpPort}${DOCTOR_PATH}`,
     );
     const found = (await response.json()) as ClusterExamination;
-    expect(found.members.at(-1)).toMatchObject({ node: 3, examination: null, olderVersion: null });
+    expect(found.members.at(-1)).toMatchObject({ node: 3, examination: null });
   } finally {
     await closeCluster([asked!, other!]);
   }

@@ -73,7 +73,7 @@ async function examine(
   examineSelf: () => Promise<Examination>,
 ): Promise<ExaminedMember> {
   const { node, address } = member;
-  const nothing = { node, address, examination: null, clock: null, olderVersion: null };
+  const nothing = { node, address, examination: null, clock: null };
   if (node === sources.node.config.id) {
     return { ...nothing, examination: await examineSelf(), clock: { aheadMs: 0, errorMs: 0 } };
   }

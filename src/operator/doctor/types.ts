@@ -102,8 +102,6 @@ export interface ExaminedMember {
   readonly foreignCluster?: string;
   /** Its clock against that of the node that asked. */
   readonly clock: ClockOffset | null;
-  /** Without this field, `kv doctor` of 0.7.0 does not report a member that gives no examination. */
-  readonly olderVersion: null;
 }
 
 export interface ClusterExamination {

@@ -20,8 +20,7 @@ export const FILL_FULL = 0.99;
 export const FILL_REMEDIES = {
   QUOTA_NEARLY_FULL:
     'Delete keys, let more of them be evicted, or raise the limit with `kv config set quota` or `maxmemory`. `kv memory` shows what takes the room.',
-  MEMORY_NEARLY_FULL:
-    'Give every node more memory, or delete keys. Below feature level 8, raise the level, so that values move to disk.',
+  MEMORY_NEARLY_FULL: 'Give every node more memory, or delete keys.',
   DISK_NEARLY_FULL: 'Enlarge the disk, remove other files from it, or delete keys.',
   EVICTION_SCOPE_EMPTY:
     'If the store is full, other keys may have pushed the whole cache out. Otherwise compare `maxmemory-prefixes`, `maxmemory-databases` and `maxmemory-policy` with the keys that `kv memory` shows.',

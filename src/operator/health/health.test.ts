@@ -343,5 +343,5 @@ test('a group whose state is being replaced makes a node unready, and says why',
 test('a peer whose release is too old is given as the cause', () => {
   const node = nodeOf({ cluster: null, heard: [] });
   node.levels.note({ id: 2, store: 'old-2' } as Member, 6);
-  expect(explainNoLeader(node, [])).toMatch(/a release before 0.7.0 runs on node 2; upgrade it/);
+  expect(explainNoLeader(node, [])).toMatch(/a release before 0.8.0 runs on node 2; upgrade it/);
 });

@@ -160,7 +160,7 @@ export function unformedFailure({ raft }: Group): Failure {
 /** The node drops the frames of these peers. */
 function oldPeerProblems({ roster, levels }: HealthFacts): string[] {
   const older = roster.ids.filter((id) => (levels.ofId(id) ?? Infinity) < SERVED_LEVEL_MIN);
-  return older.length === 0 ? [] : [`a release before 0.7.0 runs on ${listOf(older)}; upgrade it`];
+  return older.length === 0 ? [] : [`a release before 0.8.0 runs on ${listOf(older)}; upgrade it`];
 }
 
 /** Why there is no leader, as far as this node knows. The text starts with an error code. */

@@ -25,8 +25,6 @@ export interface NodeReport {
   readonly moving: readonly number[];
   /** The reports of the groups that the node leads. */
   readonly groups: readonly GroupReport[];
-  /** A member of 0.7.0 refuses every change of members unless its leader reports this. */
-  readonly levelAdvice: null;
 }
 
 /** The clusters of the members that belong to another one, by id. */
@@ -39,7 +37,6 @@ export function nodeReport(node: MemberFacts, moving: readonly number[]): NodeRe
     revision: node.roster.revision,
     moving,
     groups: node.groups.filter(isLeading).map((group) => reportOf(node, group)),
-    levelAdvice: null,
   };
 }
 

@@ -96,22 +96,19 @@ async function findMatches(
   const attributes = index.attributes.filter(({ type }) => type !== 'VECTOR');
   const columns = attributes.map(({ name }) => name);
   const options = ['RETURN', columns.length, ...columns, 'LIMIT', from, MATCHES_PER_PAGE];
-  const ask = (dialect: number) =>
-    call(client, 'FT.SEARCH', decodeKey(index.name), text, ...options, 'DIALECT', dialect);
-  // Dialect 3 returns all values of a path, and not only the first. It needs feature level 8.
-  const lists = index.keyType === 'JSON' ? await ask(3).catch(nullIf(/DIALECT 3/)) : null;
-  const reply = fieldsOf(lists ?? (await ask(2)));
+  // Dialect 3 returns all values of a path, and not only the first.
+  const isJson = index.keyType === 'JSON';
+  options.push('DIALECT', isJson ? 3 : 2);
+  const reply = fieldsOf(await call(client, 'FT.SEARCH', decodeKey(index.name), text, ...options));
   const named = new Set(wordsIn(toByteString(text)));
   const matches = (reply.get('results') as RawReply[]).map(fieldsOf).map((result) => {
     const fields = fieldsOf(result.get('extra_attributes') ?? new Map());
     const values = attributes.map(({ name, type }) => {
       const value = fields.get(name);
       if (!Buffer.isBuffer(value)) return null;
-      if (lists === null && type !== 'TAG') return wordOf(value);
+      if (!isJson && type !== 'TAG') return wordOf(value);
       const start = value.toString('latin1', 0, SPLIT_BYTES_MAX);
-      return lists === null
-        ? joined(start.split(','), ',', named)
-        : joined(valuesIn(start), ', ', named);
+      return isJson ? joined(valuesIn(start), ', ', named) : joined(start.split(','), ',', named);
     });
     return { key: encodeKey(result.get('id') as Buffer), values };
   });

@@ -39,7 +39,7 @@ export function standbyOf(node: Replicas, now = Date.now()): StandbyView | null 
   const catalog = catalogOf(node);
   const records = fenced.map(({ store }) => followRecordOf(store));
   if (records.some(({ phase }) => phase === 'sealed'))
-    return { phase: 'sealed', takesReports: true, hasDiverged: false, ...UNREPORTED };
+    return { phase: 'sealed', hasDiverged: false, ...UNREPORTED };
   const hasCopy = records.every(({ position }) => position !== '');
   const phase = hasCopy ? 'following' : 'copying';
   const record = catalog && readCatalog(catalog.store, REPORT_RECORD);
@@ -50,7 +50,6 @@ export function standbyOf(node: Replicas, now = Date.now()): StandbyView | null 
   const head = {
     phase,
     ...(api !== 'all' && { api }),
-    takesReports: true,
     hasDiverged: isDiverged(position),
     ...(obstacles.length > 0 && { obstacles }),
   } as const;

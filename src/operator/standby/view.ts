@@ -13,8 +13,6 @@ export interface StandbyView {
   readonly phase: (typeof STANDBY_PHASES)[number];
   /** The one API that a move from Redis or etcd has closed. It is missing if all keys are closed. */
   readonly api?: keyof typeof KEYS_OF_API;
-  /** Without it, the nodes and tools of 0.7.0 report neither the lag nor a silent importer. */
-  readonly takesReports: true;
   /** These two are null until an importer has reported. */
   readonly source: string | null;
   readonly reportAgeMs: number | null;

@@ -47,6 +47,7 @@ interface Start {
   readonly net?: Implementation;
   readonly logins?: readonly Login[];
   readonly level?: number;
+  readonly raisesLevel?: boolean;
   readonly tls?: { readonly mode: TlsMode; readonly authority: TestAuthority };
 }
 
@@ -69,7 +70,7 @@ const fileOf = (id: number): string => join(folder, `apex-${id}`, SECRET_FILE);
 const urlOf = (id: number, path: string): string => `http://${HOST}:${ports[id]! + 2000}${path}`;
 
 async function start(number: number, own: Start = {}): Promise<void> {
-  const { net = 'node', logins = [], level, tls } = { ...usual, ...own };
+  const { net = 'node', logins = [], level, raisesLevel = false, tls } = { ...usual, ...own };
   const { id, port, gossipPort } = endpointOf(number);
   const choice = good(chooseNet(net, 'off', 1, loadAddonWithTls));
   const directory = good(openDataDirectory(folder, id));
@@ -83,6 +84,8 @@ async function start(number: number, own: Start = {}): Promise<void> {
       ids: IDS.map(nodeId),
       addresses: new Map(IDS.map((each) => [nodeId(each), `${HOST}:${ports[each]}`])),
       settings: { ...DEFAULT_SETTINGS, featureLevel: level ?? DEFAULT_SETTINGS.featureLevel },
+      levelMin: level ?? NODE_DEFAULTS.levelMin,
+      raisesLevel,
       segmentBytes: 1024 * 1024,
       regionBytes: 1024 * 1024,
       probePeriodMs: 300,
@@ -192,31 +195,20 @@ test('the secret is required once a caller without a login may not change users'
   await untilRequired(true);
 });
 
-test('a member that is down during the raise and the securing returns without a login', async () => {
+test('a member that starts after the raise of older data gets the secret without a login', async () => {
   await boot({ level: 7 });
-  await run(`CONFIG SET requirepass ${DEFAULT.password}`);
+  await run(`ACL SETUSER default >${DEFAULT.password}`);
+  for (const id of IDS) await stop(id);
+  // The releases that wrote such data had no secret.
+  for (const id of IDS) rmSync(fileOf(id));
+  usual = { raisesLevel: true };
+  for (const id of [1, 2]) await start(id);
+  await untilReady([1, 2]);
   await run('SET key value', DEFAULT.password);
-  expect(IDS.map((id) => daemonOf(id).secret.isRequired)).toEqual([false, false, false]);
-  // The leader of the raise must have heard which levels node 3 knows.
-  await stop(3);
-  await untilLeaderOf([1, 2]);
-  await start(3);
-  await untilReady();
-  await stop(3);
-  await until(async () => (await raise()).ok);
-  await untilRequired(true);
   await start(3);
   await untilReady();
   await untilRequired(true);
 });
-
-function raise(): Promise<Response> {
-  const authorization = `Basic ${btoa(`default:${DEFAULT.password}`)}`;
-  const headers = { authorization, 'content-type': 'application/json', 'x-apex-kv': '1' };
-  const leader = [1, 2].find((id) => daemonOf(id).node.state.groups[0]!.raft.leading) ?? 1;
-  const body = JSON.stringify({ featureLevel: 8 });
-  return fetch(urlOf(leader, '/api/v1/config'), { method: 'POST', headers, body });
-}
 
 test.each(NETS)('on the %s net a restarted node hears no stranger, even alone', async (net) => {
   await boot({ net });

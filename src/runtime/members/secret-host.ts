@@ -6,6 +6,7 @@
  * 2. It is required from `SINCE.peerSecret` on, while a caller without a login is no admin. Only a
  *    node that has caught up stops requiring it. One that has not also starts when a peer does,
  *    but not before it belongs to a cluster, since it may yet form one with other empty nodes.
+ *    Older data comes without a secret, so a node that raises it waits until each member has proved one.
  * 3. A node gives it for a node's certificate, and for the login of an admin.
  * 4. It also gives it to a process that it has seen at a member's address while it formed the cluster,
  *    or while it had caught up and did not require the secret. So no running member is too late.
@@ -55,7 +56,7 @@ const REMEDY =
   `the file ${SECRET_FILE} from a member's data directory into its own and restart it`;
 
 interface Parts {
-  readonly node: LevelView & NodeFacts<'cluster' | 'initialMembers' | 'userWatch'>;
+  readonly node: LevelView & NodeFacts<'cluster' | 'initialMembers' | 'oldLevel' | 'userWatch'>;
   readonly secret: PeerSecret;
   readonly peers: Pick<DaemonNet['peers'], 'links' | 'seeds'>;
   readonly access: Pick<AccessHost, 'logIn' | 'refused'>;
@@ -79,6 +80,8 @@ export class SecretHost {
   /** Rule 4 admits the processes that the links show now. */
   #isEntitling = false;
   #hasBeenCurrent = false;
+  /** This process has raised older data, and some member has not proved the secret yet. */
+  #awaitsProofs = false;
   /** A peer that has proved the secret requires it. */
   #isRequiredByPeer = false;
   #saved: Uint8Array | null;
@@ -95,14 +98,17 @@ export class SecretHost {
 
   /** Call it after each turn with housekeeping. */
   look(): void {
-    const { node, secret } = this.#parts;
+    const { node, secret, peers } = this.#parts;
     const isCurrent = this.#isCurrent;
     this.#hasBeenCurrent ||= isCurrent;
     const isForming = node.initialMembers.length > 0 && !this.#hasBeenCurrent;
     if (secret.value === null && (isForming || this.#leadsWithoutSecret()))
       this.#set(randomBytes(SECRET_BYTES), secret.isRequired);
     const { anonymous } = node.connections.logins.users;
-    const isSecured = !isAdmin(anonymous) && leastLevel(node) >= SINCE.peerSecret;
+    this.#awaitsProofs ||= node.oldLevel.isRaising && !secret.isRequired;
+    this.#awaitsProofs &&= peers.links.some(({ proof }) => proof !== 'proved');
+    const hasLevel = leastLevel(node) >= SINCE.peerSecret && !this.#awaitsProofs;
+    const isSecured = !isAdmin(anonymous) && hasLevel;
     const isTold = this.#isRequiredByPeer && node.cluster !== null;
     const isRequired = isSecured || (!isCurrent && (isTold || secret.isRequired));
     if (isRequired !== secret.isRequired) this.#set(secret.value, isRequired);

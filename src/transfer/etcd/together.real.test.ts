@@ -94,7 +94,7 @@ test.each([1, 3])(
   },
 );
 
-test.each([7, 8])(
+test.each([8, 9])(
   'at level %d, a cut-over into an open cluster succeeds only for the source that it has copied',
   async (featureLevel) => {
     const [first, second] = [await start({ featureLevel }), await start({ featureLevel })];

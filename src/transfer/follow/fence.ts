@@ -8,7 +8,7 @@ import type { Address } from '../../client/address.ts';
 import { routesOf } from '../../client/endpoints.ts';
 import { type RefusalCode, readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
-import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import {
@@ -116,8 +116,8 @@ export class Fence {
     );
     try {
       const fields = await fence.#fieldsOf(0);
-      // A status names its API from level 7 on.
-      if (!fields.has('api')) throw oldLevelFailure(fence.name);
+      // A status names the feature level from level 8 on.
+      if (!fields.has('level')) throw oldLevelFailure(fence.name);
       fence.#isServed = true;
       fence.ring = keyRing(Number(fields.get('groups')), {
         tagPatterns: fields.get('tagPatterns'),
@@ -148,11 +148,6 @@ export class Fence {
 
   async status(group: number): Promise<GroupStatus> {
     return statusIn(group, await this.#fieldsOf(group), this.api);
-  }
-
-  /** A status names the feature level only above the lowest one that is served. */
-  async level(): Promise<number> {
-    return Number((await this.#fieldsOf(0)).get('level') ?? SERVED_LEVEL_MIN);
   }
 
   /** Returns the importer's latest report and the time by the same clocks, or null if there is no report. */

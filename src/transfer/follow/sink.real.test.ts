@@ -119,7 +119,7 @@ test('a transaction that exceeds one request arrives in parts, and has no positi
   expect([await node.run('DBSIZE'), marks]).toEqual([21, [1, 0, 1]]);
 });
 
-test.each([4, 6])('a cluster at feature level %i cannot follow', async (level) => {
+test.each([4, 7])('a cluster at feature level %i cannot follow', async (level) => {
   await expect(start(1, level)).rejects.toThrow(/--raise-level/);
 });
 

@@ -365,13 +365,12 @@ export class RedisCheck {
     const state = stateOf(target);
     const {
       fullest,
-      home,
+      homeBytes = 0,
       maxmemory: own,
     } = state
       ? memoryIn(state.info, state.ring, state.isFollowing ? [] : this.#groupBytes)
-      : { fullest: 0, home: undefined, maxmemory: 0 };
-    const shared =
-      groups === 1 ? bytes : Math.max(fullest * groups, home ? home.bytes * home.divisor : 0);
+      : { fullest: 0, homeBytes: 0, maxmemory: 0 };
+    const shared = groups === 1 ? bytes : Math.max(fullest * groups, homeBytes);
     const held = groups === 1 ? heldBytesOf(target) : 0;
     const { maxmemory, quota } = limitsForRedis(this.#cache.bytes || own, shared, held);
     const keyBytes = limitsForRedis(0, groups * Math.max(...this.#groupBytes)).quota;

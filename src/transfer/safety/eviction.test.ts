@@ -7,22 +7,22 @@ test.each([
   [160, 150],
   [8192, 8128],
 ])('a cache with a quota of %d MiB may open with %d MiB, as a leader allows', (quota, most) => {
-  const memory = { groups: 1, level: 8, policy: 'allkeys-lru', maxmemory: 0, quota: quota * MIB };
+  const memory = { groups: 1, policy: 'allkeys-lru', maxmemory: 0, quota: quota * MIB };
   expect(evictionOf('west', { ...memory, fullest: most * MIB })).toBeNull();
   expect(evictionOf('west', { ...memory, fullest: most * MIB + 1 })).toMatch(/config set quota/);
 });
 
 test('the advised quota is one that a cluster accepts', () => {
-  const memory = { groups: 1, level: 8, policy: 'allkeys-lru', maxmemory: 0, quota: 15_000 * MIB };
+  const memory = { groups: 1, policy: 'allkeys-lru', maxmemory: 0, quota: 15_000 * MIB };
   const full = { ...memory, fullest: 15_000 * MIB };
-  expect(evictionOf('west', { ...full, level: 7 })).toContain('quota 16384MiB');
+  const largest = { ...memory, quota: 10 ** 6 * MIB, fullest: 10 ** 6 * MIB };
+  expect(evictionOf('west', largest)).toContain('quota 1048576MiB');
   expect(evictionOf('west', full)).toContain('quota 18750MiB');
 });
 
 test('equal room does not excuse a standby that is far fuller than its source', () => {
   const cache = {
     groups: 4,
-    level: 8,
     policy: 'allkeys-lru',
     maxmemory: 300 * MIB,
     quota: 1024 * MIB,

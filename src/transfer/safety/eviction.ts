@@ -3,12 +3,11 @@
  * it will evict keys or refuse new data once it is open.
  */
 import { EXIT } from '../../base/exit.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { logicalBytes } from '../../core/engine/totals.ts';
 import { ceilingUnder } from '../../core/features/eviction/public.ts';
 import { dataGroupCount, type Ring } from '../../core/router/ring.ts';
-import { quotaMaxAt } from '../../core/settings.ts';
+import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { HOME_GROUP } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
@@ -26,37 +25,32 @@ export interface Memory {
   /** The number of groups, which includes the catalog's group if there are several. */
   readonly groups: number;
   readonly policy: string | undefined;
-  readonly level: number;
   /** Bytes: the setting or 0, the quota of one group, and what the fullest group beside the home group holds. */
   readonly maxmemory: number;
   readonly quota: number;
   readonly fullest: number;
-  /** What the home group holds, and the number by which `maxmemory` is divided for it. */
-  readonly home?: { readonly bytes: number; readonly divisor: number };
+  /** What the home group holds, if there is one. It may hold all of `maxmemory`. */
+  readonly homeBytes?: number;
 }
 
 /** `bytes` has what each group holds, in the order of their ids. */
 export function memoryWith(
   limits: Pick<Memory, 'policy' | 'maxmemory' | 'quota'>,
   bytes: readonly number[],
-  { hasHome, level }: { readonly hasHome: boolean; readonly level: number },
+  hasHome: boolean,
 ): Memory {
   const groups = bytes.length;
-  if (groups === 1) return { ...limits, level, groups, fullest: bytes[0]! };
+  if (groups === 1) return { ...limits, groups, fullest: bytes[0]! };
   const fullest = Math.max(0, ...bytes.slice(hasHome ? HOME_GROUP + 1 : HOME_GROUP));
-  const divisor = level >= SINCE.homeMaxmemory ? 1 : dataGroupCount(groups);
-  const home = hasHome && { home: { bytes: bytes[HOME_GROUP]!, divisor } };
-  return { ...limits, level, groups, fullest, ...home };
+  const home = hasHome && { homeBytes: bytes[HOME_GROUP]! };
+  return { ...limits, groups, fullest, ...home };
 }
 
 /** `states` are replicas of all groups. */
 export function memoryOfStores(states: readonly StoreState[]): Memory {
-  const { named, quotaBytes: quota, featureLevel: level } = states[0]!.settings!;
+  const { named, quotaBytes: quota } = states[0]!.settings!;
   const limits = { policy: named.maxmemoryPolicy, maxmemory: named.maxmemory, quota };
-  return memoryWith(limits, states.map(logicalBytes), {
-    hasHome: named.spreadPrefixes !== '',
-    level,
-  });
+  return memoryWith(limits, states.map(logicalBytes), named.spreadPrefixes !== '');
 }
 
 /** `info` is a cluster's INFO. With `added`, the result is for a cluster whose groups have got those bytes. */
@@ -67,14 +61,12 @@ export function memoryIn(info: Info, ring: Ring, added: readonly number[] = []):
     maxmemory: Number(info.get('maxmemory')),
     quota,
   };
-  // A node of an earlier version tells only its fullest group.
   const held = info.get('apex_group_bytes')?.split(',') ?? [];
   const bytes = Array.from(
     { length: ring.groups },
-    (_, group) => Number(held[group] ?? info.get('apex_largest_group')) + (added[group] ?? 0),
+    (_, group) => Number(held[group] ?? 0) + (added[group] ?? 0),
   );
-  const level = Number(info.get('apex_feature_level'));
-  return memoryWith(limits, bytes, { hasHome: ring.homeGroup !== null, level });
+  return memoryWith(limits, bytes, ring.homeGroup !== null);
 }
 
 export const memoryOf = async (cluster: Fence): Promise<Memory> =>
@@ -91,12 +83,12 @@ function limitOf(memory: Memory, divisor = dataGroupCount(memory.groups)): numbe
 
 /** The group that is furthest above its limit, or nearest to it. */
 function tightestOf(memory: Memory): { subject: string; bytes: number; limit: number } {
-  const { groups, fullest, home } = memory;
+  const { groups, fullest, homeBytes } = memory;
   const subject = groups === 1 ? 'its keys count' : 'its fullest group counts';
   const other = { subject, bytes: fullest, limit: limitOf(memory) };
-  const limit = limitOf(memory, home?.divisor);
-  if (home === undefined || home.bytes - limit < other.bytes - other.limit) return other;
-  return { subject: 'its home group counts', bytes: home.bytes, limit };
+  const limit = limitOf(memory, 1);
+  if (homeBytes === undefined || homeBytes - limit < other.bytes - other.limit) return other;
+  return { subject: 'its home group counts', bytes: homeBytes, limit };
 }
 
 /**
@@ -133,17 +125,16 @@ export function excessCauseOf(name: string, memory: Memory): string | null {
 }
 
 function excessOf(name: string, memory: Memory): string | null {
-  const [cause, homeBytes] = [excessCauseOf(name, memory), memory.home?.bytes ?? 0];
+  const [cause, homeBytes] = [excessCauseOf(name, memory), memory.homeBytes ?? 0];
   return cause && `${cause}. ${raiseText(memory, HEADROOM * memory.fullest, HEADROOM * homeBytes)}`;
 }
 
 /** The commands after which each group may hold `eachBytes`, and the home group `homeBytes`. */
 function raiseText(memory: Memory, eachBytes: number, homeBytes: number): string {
-  const most = quotaMaxAt(memory.level);
-  const inMib = (bytes: number): number => Math.ceil(Math.min(bytes, most) / MIB);
+  const inMib = (bytes: number): number => Math.ceil(Math.min(bytes, QUOTA_BYTES_MAX) / MIB);
   const [each, home] = [inMib(eachBytes), inMib(homeBytes)];
   const [quota, groups] = [Math.max(each, home), dataGroupCount(memory.groups)];
-  const maxmemory = Math.max(each * groups, home * (memory.home?.divisor ?? 0));
+  const maxmemory = Math.max(each * groups, home);
   const needsMaxmemory = memory.maxmemory > 0 && memory.maxmemory < maxmemory * MIB;
   const commands = [
     ...(memory.quota < quota * MIB ? [`\`kv config set quota ${quota}MiB\``] : []),
@@ -164,8 +155,9 @@ export function lackOfRoom(target: Named, memory: Memory, source: Memory | null)
 
 /** Returns a note if the keys that stay together, such as those of queues, could grow further in the source. */
 export function smallerHomeText(target: Named, memory: Memory, source: Memory): string | null {
-  if (memory.home === undefined || (source.groups > 1 && source.home === undefined)) return null;
-  const [before, now] = [source, memory].map((it) => limitOf(it, it.home?.divisor));
+  if (memory.homeBytes === undefined || (source.groups > 1 && source.homeBytes === undefined))
+    return null;
+  const [before, now] = [source, memory].map((it) => limitOf(it, 1));
   if (now! >= before!) return null;
   const cause = `the keys that ${target.name} does not spread, such as queues, may take ${sizeText(now!)} there, and ${sizeText(before!)} in the source`;
   return adviceAt(

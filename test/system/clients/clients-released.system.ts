@@ -12,7 +12,7 @@ import { addressesOf } from './operator.ts';
 /** The first release with the corpus. */
 const RELEASE = releaseOf('199d320');
 /** The oldest release whose nodes the libraries support. */
-const OLDEST_SERVER = releaseOf('ccd55bc7');
+const OLDEST_SERVER = releaseOf('0e688ae8');
 
 const released = shared(({ folder }) => unpackRelease(RELEASE, folder));
 
@@ -30,21 +30,20 @@ async function runReleasedCorpus(): Promise<void> {
 async function useReleasedServer(fixture: Fixture): Promise<void> {
   const program = await unpackRelease(OLDEST_SERVER, fixture.folder);
   const cluster = await fixture.cluster({ programs: [program, program, program] });
-  await useLevelSeven(fixture, cluster, `nodes of ${OLDEST_SERVER.commit}`);
+  await useLibraries(fixture, cluster, `nodes of ${OLDEST_SERVER.commit}`);
   await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
   for (const member of cluster.members) member.program = CURRENT;
   await cluster.bringBack(...cluster.ids);
-  await useLevelSeven(fixture, cluster, 'upgraded nodes at level 7');
+  await useLibraries(fixture, cluster, 'upgraded nodes at level 8');
 }
 
-async function useLevelSeven(fixture: Fixture, cluster: Cluster, nodes: string): Promise<void> {
+async function useLibraries(fixture: Fixture, cluster: Cluster, nodes: string): Promise<void> {
   const addresses = addressesOf(cluster);
   for (const driver of await startDrivers(fixture)) {
     await fixture.step(`${driver.name}: ${nodes} serve`, async () => {
       const client = await driver.open(addresses, {});
       await client.must(put('key', 'value'));
       await client.expect(get('key'), 'value');
-      // Such nodes know neither a key's absence nor required writes.
       const counter = `${nodes} ${driver.name}`;
       await client.must({ op: 'unchanged', keys: [counter] });
       const commands = [increment(counter)];

@@ -22,7 +22,7 @@ import { LAUNCHER, type Program } from '../harness/node-process.ts';
 import { enterOwnNetwork } from '../harness/own-network.ts';
 import { output, REPOSITORY, run, succeed } from '../harness/programs.ts';
 import { eventually } from '../harness/repeat.ts';
-import { LATEST, unpackRelease } from '../integration/released.ts';
+import { LATEST, releaseOf, unpackRelease } from '../integration/released.ts';
 import { addressesOf, addressOf, hostOf, MACHINE_NEEDS, Machines } from '../members/machines.ts';
 
 /** A slow or small test machine has these by itself. */
@@ -292,41 +292,65 @@ async function fullStore(machines: Machines): Promise<void> {
 const memoryInfo = async (link: RespConnection): Promise<string> =>
   textOf(await link.call('INFO', 'memory'))!;
 
-/** At level 7 no value leaves memory, and indexes have the format that a raise rebuilds. */
-async function crampedUpgrade(machines: Machines): Promise<void> {
-  machines.start(15, ['--feature-level', '7', '--memory-limit', '512MiB', '--quota', '1GiB']);
+/** Keys never leave memory, so long ones fill it. */
+async function fullMemory(machines: Machines): Promise<void> {
+  machines.start(15, ['--memory-limit', '512MiB', '--quota', '1GiB']);
   await untilReady([15]);
-  const kv = (...words: string[]) => output([LAUNCHER, ...words, addressOf(15)]);
-  const doctor = [LAUNCHER, 'doctor', addressOf(15)];
   const link = new RespConnection({ host: hostOf(15), port: 7001 }, { timeoutMs: 60_000 });
-  const limitOf = async (name: string) => {
-    const info = await memoryInfo(link);
-    const [, used, limit] = new RegExp(`apex_limit_${name}:used=(\\d+),limit=(\\d+)`).exec(info)!;
+  const fillOf = async () => {
+    const [, used, limit] = /apex_limit_memory:used=(\d+),limit=(\d+)/.exec(
+      await memoryInfo(link),
+    )!;
     return { used: Number(used), ratio: Number(used) / Number(limit) };
   };
-  for (let n = 0; (await limitOf('memory')).ratio < 0.82; n++) {
-    await link.call('SETRANGE', `job:${n}`, '2000000', 'x');
+  for (let n = 0; (await fillOf()).ratio < 0.82; n++) {
+    await link.pipeline(
+      Array.from({ length: 40 }, (_, at) => ['SET', `${n}:${at}:`.padEnd(50_000, 'k'), 'v']),
+    );
     // The node measures its memory only at intervals, so a quick loop would overshoot.
-    await eventually(async () => assert.ok((await limitOf('memory')).used >= (n + 1) * 2_000_000));
+    await eventually(async () => assert.ok((await fillOf()).used >= (n + 1) * 2_000_000));
   }
-  await expect(doctor, [
-    ['MEMORY_NEARLY_FULL', 15, /must stay in memory takes 8\d %/],
-    ['LEVEL_LOW', null, /level is 7/],
-  ]);
+  await expect(
+    [LAUNCHER, 'doctor', addressOf(15)],
+    [['MEMORY_NEARLY_FULL', 15, /must stay in memory takes 8\d %/]],
+  );
+  link.close();
+  await machines.end([15], 'SIGKILL');
+}
 
-  await link.call('FLUSHALL');
+/** An index of level 7 has the format that the raise rebuilds. */
+async function crampedUpgrade(machines: Machines): Promise<void> {
+  const folder = join(machines.folder, 'cramped');
+  mkdirSync(folder);
+  machines.start(17, ['--feature-level', '7'], await unpackRelease(releaseOf('0e688ae8'), folder));
+  await untilReady([17]);
+  const link = new RespConnection({ host: hostOf(17), port: 7001 }, { timeoutMs: 60_000 });
   await link.call(...'FT.CREATE texts PREFIX 1 doc: SCHEMA text TEXT'.split(' '));
   await link.pipeline(
     Array.from({ length: 3000 }, (_, n) => ['HSET', `doc:${n}`, 'text', `word${n} common`]),
   );
-  await kv('config', 'set', 'quota', `${Math.round(1.1 * (await limitOf('quota')).used)}`);
-  await kv('config', 'set', 'feature-level', `${FEATURE_LEVEL_MAX}`);
-  await expect(doctor, [
-    ['REBUILD_WAITS', null, /index texts answers as at feature level 7/],
-    ['QUOTA_NEARLY_FULL', null, /./],
-  ]);
+  const [, used] = /apex_limit_quota:used=(\d+)/.exec(await memoryInfo(link))!;
   link.close();
-  await machines.end([15], 'SIGKILL');
+  await output([
+    LAUNCHER,
+    'config',
+    'set',
+    'quota',
+    `${Math.round(1.1 * Number(used))}`,
+    addressOf(17),
+  ]);
+  await machines.end([17], 'SIGTERM');
+  machines.start(17, ['--raise-level']);
+  await untilReady([17]);
+  await expect(
+    [LAUNCHER, 'doctor', addressOf(17)],
+    [
+      ['REBUILD_WAITS', null, /index texts answers as at feature level 7/],
+      ['QUOTA_NEARLY_FULL', null, /./],
+      ['LEVEL_LOW', null, /level is 8/],
+    ],
+  );
+  await machines.end([17], 'SIGKILL');
 }
 
 async function damagedValue(machines: Machines): Promise<void> {
@@ -420,7 +444,7 @@ async function misplacedNodes(machines: Machines): Promise<void> {
 }
 
 await enterOwnNetwork();
-const allMachines = shared(async (fixture) => new Machines(fixture, 16));
+const allMachines = shared(async (fixture) => new Machines(fixture, 17));
 
 /** Each test has machines of its own among them. */
 function doctorTest(
@@ -446,7 +470,8 @@ describe('kv doctor', { concurrency: true }, () => {
   doctorTest('upgrade: it finds one that has not ended', halfUpgraded);
   doctorTest('groups: it finds their flaws', poorGroups);
   doctorTest('store: it finds one that fills up', fullStore);
-  doctorTest('memory: it finds a full one, and a rebuild without room', crampedUpgrade);
+  doctorTest('memory: it finds a full one', fullMemory);
+  doctorTest('rebuild: it finds one without room', crampedUpgrade);
   doctorTest('values: it finds a damaged file', damagedValue);
   doctorTest('home: a home group that fills while the others are empty', crowdedHome);
   doctorTest('standby: it finds its flaws', poorStandby);

@@ -5,7 +5,7 @@ import { borrowImage, type Image } from '../deploy/dockerfile.ts';
 import { REPOSITORY, succeed } from '../harness/programs.ts';
 import { releaseOf, unpackRelease } from '../integration/released.ts';
 
-export const RELEASED = 'ccd55bc7';
+export const RELEASED = '0e688ae8';
 
 /** Returns the script that runs the bundle, which starts several times faster than the sources. */
 async function bundleIn(sources: string): Promise<string> {

@@ -67,13 +67,13 @@ async function upgradeVersion(release: Release): Promise<void> {
   const values = {
     image: { tag: 'current' },
     quota: '128MiB',
-    settings: { maxclients: 500, 'feature-level': 8 },
+    settings: { maxclients: 500, 'feature-level': 9 },
   };
   await release.upgrade(values);
   for (const id of [1, 2, 3])
     assert.equal(release.pod(id).pod.spec.containers[0].image, 'apex-kv:current');
   const { featureLevel, maxclients, quota } = JSON.parse(await release.kv('config get -o json'));
-  assert.deepEqual([featureLevel, maxclients, quota], [8, 500, 128 * 2 ** 20]);
+  assert.deepEqual([featureLevel, maxclients, quota], [9, 500, 128 * 2 ** 20]);
   assert.doesNotMatch(await release.kv('status'), /SETTING_IGNORED/);
 }
 

@@ -1,7 +1,7 @@
 /**
  * The lone node of a run, inside the child process that has the limited heap.
  *
- * It is the daemon of `kv serve`. No flag forms a cluster below feature level 7 or seeds its
+ * It is the daemon of `kv serve`. No flag forms a cluster below feature level 8 or seeds its
  * tables, so it is started from here. If it fails, the process ends with the reason.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

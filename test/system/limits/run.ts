@@ -17,7 +17,7 @@ import { SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
 import { etcdOf } from '../../../src/core/features/etcd/share.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
-import { quotaMaxAt, SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
+import { QUOTA_BYTES_MAX, SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import { removeDirectory, temporaryDirectory } from '../../../src/runtime/testing/cluster.ts';
 import { Account } from '../../../src/transfer/account.ts';
@@ -233,7 +233,7 @@ class Run {
       ...old,
       featureLevel: Math.max(level, SERVED_LEVEL_MIN),
       groupCount: restoredGroups,
-      quotaBytes: quotaMaxAt(level),
+      quotaBytes: QUOTA_BYTES_MAX,
       scriptBudget: SCRIPT_BUDGET_DEFAULT,
       entropy: ~old.entropy >>> 0,
     };

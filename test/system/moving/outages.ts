@@ -64,10 +64,10 @@ export const loseKeys = withTwoServers(async (first, second, cluster) => {
   assert.equal(await demandEqual([second], cluster.address(1)), 1);
 });
 
-/** The source runs 0.7.0 at feature level 6, and is upgraded. Then the importer is gone at the cut-over. */
+/** The source runs 0.8.0 at feature level 7, and is upgraded. Then the importer is gone at the cut-over. */
 export async function failCutOver(fixture: Fixture): Promise<void> {
-  const programs = [await unpackRelease(releaseOf('ccd55bc7'), fixture.folder)];
-  let flags = ['--feature-level', '6'];
+  const programs = [await unpackRelease(releaseOf('0e688ae8'), fixture.folder)];
+  let flags = ['--feature-level', '7'];
   const [source, target] = [
     await fixture.cluster({ ...LONE, programs, flags: () => flags }),
     await fixture.cluster(LONE),
@@ -76,7 +76,7 @@ export async function failCutOver(fixture: Fixture): Promise<void> {
   using move = new Move(source, target);
   await ask(from, 'RPUSH', 'list', 'a');
   await move.follow();
-  assert.match(move.said, /a cut-over needs feature level 7 in the source too/);
+  assert.match(move.said, /a cut-over needs feature level 8 in the source too/);
   assert.match(await move.step('--compare'), /compared 1 key; 0 differ/);
   demandEnd(await move.try('--cut-over'), EXIT.ERROR, /--raise-level/);
   await source.end(1, 'SIGTERM');

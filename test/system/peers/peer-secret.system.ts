@@ -43,17 +43,15 @@ async function untilRefused(cluster: Cluster, id: number, cause: string): Promis
 }
 
 systemTest(
-  'upgrade: a cluster with a password upgrades from 0.7.0, and then replaces a lost disk',
+  'upgrade: a cluster with a password upgrades from 0.8.0, and then replaces a lost disk',
   async (fixture) => {
-    const released = await unpackRelease(releaseOf('ccd55bc7'), fixture.folder);
-    // A new cluster refuses a password that ends in a space, but this one must go on with it.
-    const odd = { ...FIRST, password: `${FIRST.password} ` };
-    const flags = ['--requirepass-file', fixture.write('password', odd.password)];
+    const released = await unpackRelease(releaseOf('0e688ae8'), fixture.folder);
+    const flags = ['--requirepass-file', fixture.write('password', FIRST.password)];
     const programs = [released, released, released];
     const site = await fixture.site({ programs, flags: () => flags });
     const { cluster } = site;
     // From here on the flag's password is of no use, so no step below can rest on it.
-    await untilReply(cluster, 1, odd, `CONFIG SET requirepass ${CHANGED.password}`);
+    await untilReply(cluster, 1, FIRST, `CONFIG SET requirepass ${CHANGED.password}`);
     for (const id of cluster.ids) {
       await cluster.end(id, 'SIGTERM');
       cluster.member(id).program = CURRENT;

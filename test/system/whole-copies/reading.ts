@@ -137,9 +137,7 @@ async function readSearch(client: Client, add: Add): Promise<Reading> {
   }
   for (const name of await client.call<string[]>('FT._LIST')) {
     const info = fieldsOf(await client.call(['FT.INFO', name]));
-    // A cluster of level 7 has no synonyms, and refuses the command.
-    const [dump] = await client.offer([['FT.SYNDUMP', name]]);
-    for (const [term, groups] of dump instanceof Refused ? [] : fieldsOf(dump))
+    for (const [term, groups] of fieldsOf(await client.call(['FT.SYNDUMP', name])))
       add('search indexes', 'synonym', `${name} ${term}`, (groups as string[]).toSorted());
     add(
       'search indexes',

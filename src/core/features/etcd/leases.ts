@@ -158,25 +158,18 @@ export function listLeases(run: Run): Job {
   });
 }
 
-/** Lists all leases without pausing. Like `attachedKeysOf`, it is meant for tools. */
+/** Lists all leases without pausing. It is meant for tools. */
 export function leasesOf(space: EtcdSpace): EtcdLease[] {
-  return cellsOf(space, LIST.LEASES, () => {
-    const id = space.names.lastLease();
+  const { names, cell } = space;
+  const [leases, prefix]: [EtcdLease[], Uint8Array] = [[], Uint8Array.of(LIST.LEASES)];
+  if (!names.seekWithin(cell.of(LIST.LEASES), 1)) return leases;
+  do {
+    const id = names.lastLease();
     space.records.locateLease(id);
     const leftMs = Math.max(0, deadlineOf(space) - leaseTimeOf(space));
-    return { id, ttlSeconds: ttlOf(space), leftMs };
-  });
-}
-
-export const attachedKeysOf = (space: EtcdSpace): Uint8Array[] =>
-  cellsOf(space, LIST.ATTACHED, () => space.names.keyAfter(ATTACHED_PREFIX_BYTES).slice());
-
-function cellsOf<Item>({ names, cell }: EtcdSpace, list: number, read: () => Item): Item[] {
-  const [items, prefix]: [Item[], Uint8Array] = [[], Uint8Array.of(list)];
-  if (!names.seekWithin(cell.of(list), 1)) return items;
-  do items.push(read());
-  while (names.next() && names.hasPrefix(prefix, 1));
-  return items;
+    leases.push({ id, ttlSeconds: ttlOf(space), leftMs });
+  } while (names.next() && names.hasPrefix(prefix, 1));
+  return leases;
 }
 
 /** Calls `write` with `space.names` at each cell that has the prefix. */

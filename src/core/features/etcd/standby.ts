@@ -9,7 +9,6 @@
  * 4. After that, only the ends of leases change keys. The standby gets none of these changes: its lease
  *    could still be renewed, and would lack its keys.
  */
-import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { REVISION_MARGIN } from '../../revisions.ts';
@@ -25,7 +24,7 @@ import type {
 import { type Question, type Reply, type Server, type Talk, textIn, type Words } from '../talk.ts';
 import { type CopyQuery, STAMPS_MAX, type StampPage } from './copied.ts';
 import { pageOf as ownPageOf } from './copy.ts';
-import { attachedKeysOf, leasesOf, ttlOf } from './leases.ts';
+import { leasesOf, ttlOf } from './leases.ts';
 import { etcdOf } from './share.ts';
 import type { EtcdSpace } from './space.ts';
 
@@ -175,21 +174,20 @@ export class MirroredEtcd implements Mirrored {
         ? Array.from(yield* this.#differences(space, 'LEASES'), leaseIdIn)
         : [...space.changedLeases!];
     const ended = leases.filter((id) => !space.records.locateLease(id));
-    // Below this level, a standby can only remove all leases, and get the others again.
-    const revokesAll = ended.length > 0 && (yield* this.#standby.level()) < SINCE.wholeCopies;
-    if (revokesAll) for (const key of attachedKeysOf(space)) keys.add(latin1(key));
     const grants =
-      seal !== '' || revokesAll
+      seal !== ''
         ? leasesOf(space).map(({ id, ttlSeconds, leftMs }) => grantOf(id, ttlSeconds, leftMs))
         : leases.flatMap((id) =>
             space.records.locateLease(id) ? [grantOf(id, ttlOf(space))] : [],
           );
-    const [first, last] = revokesAll
-      ? [[['REVOKEALL'], ...grants], []]
-      : [grants, ended.map((id) => ['DROP', `${id}`])];
+    const drops = ended.map((id) => ['DROP', `${id}`]);
     // Leases still end in a sealed group, and that takes revisions.
     const floor = space.revision + (seal === '' ? 0 : REVISION_MARGIN);
-    yield* applyToEtcd(this.#standby, floor, changesOf(space, keys, { first, last }));
+    yield* applyToEtcd(
+      this.#standby,
+      floor,
+      changesOf(space, keys, { first: grants, last: drops }),
+    );
     [this.#changed, space.changedLeases] = [new Set(), new Set()];
     this.#seen = { revision: space.revision, restoredKeys: space.restoredKeys };
     this.#lastSeal = seal;

@@ -4,26 +4,16 @@
  * themselves, and its groups put the elements back when they open.
  */
 import { concatBytes } from '../../../base/bytes.ts';
-import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../commands/collection.ts';
 import { readCatalog } from '../../engine/catalog.ts';
 import type { StoreState } from '../../engine/state.ts';
 import type { RecordView } from '../../engine/table/record.ts';
 import { HELD_MARK, HELD_NAME_BYTES } from '../../types.ts';
-import type { Gap } from '../gap.ts';
 import type { Addition, Holding, Mirrored, MirrorStep, Standby, Write } from '../holding.ts';
 import type { Ask, KeyRing, Reply, Talk } from '../talk.ts';
 import { forEachHeld, heldElements } from './draft-pops.ts';
-import {
-  cutIntoParts,
-  encodeHeldPop,
-  type HeldPop,
-  partsOf,
-  readHeldPop,
-  ticketIn,
-  wordsPerElement,
-} from './held-pop.ts';
+import { type HeldPop, partsOf, readHeldPop, ticketIn, wordsPerElement } from './held-pop.ts';
 import { TICKETS_MAX } from './table.ts';
 
 const storedParts = (state: StoreState, ticket: Uint8Array): Uint8Array[] =>
@@ -142,10 +132,6 @@ class MirroredPops implements Mirrored {
   #changed = new Set<string>();
   /** The writes for the pops of this step that were confirmed or returned. */
   #ends: Write[] = [];
-  /** Whether the standby's feature level lets a held pop have its key's expiry, or null before it was asked. */
-  #takesExpiry: boolean | null = null;
-  /** The tickets of the pops that the standby has without their expiry. */
-  readonly #altered = new Set<string>();
 
   constructor(state: StoreState, standby: Standby) {
     this.#state = state;
@@ -160,9 +146,6 @@ class MirroredPops implements Mirrored {
   /** Before it catches up, it finds what an earlier importer or the standby itself has left there. */
   *prepare({ kind }: MirrorStep): Talk {
     const standby = this.#standby;
-    const hasPops = heldElements(this.#state) > 0;
-    if (kind !== 'catch-up' && !(hasPops && this.#takesExpiry !== true)) return;
-    this.#takesExpiry = (yield* standby.level()) >= SINCE.defaultRedelivery;
     if (kind !== 'catch-up') return;
     for (const group of standby.groups) {
       yield* listPops(group, standby.ask, (ticket, { key }) => {
@@ -175,15 +158,12 @@ class MirroredPops implements Mirrored {
   *writes({ kind }: MirrorStep): Generator<Write> {
     const tickets = kind === 'round' ? this.#changed : new Set(this.#sent.keys());
     [this.#changed, this.#ends] = [new Set(), []];
-    if (this.#takesExpiry === null) return;
     if (kind !== 'round') forEachHeld(this.#state, (ticket) => tickets.add(latin1(ticket)));
     for (const name of tickets) {
       const ticket = latin1Bytes(name);
       const parts = storedParts(this.#state, ticket);
       const pop = readHeldPop(concatBytes(parts));
       const holder = this.#sent.get(name);
-      if (pop === null || pop.expiresAt === null || this.#takesExpiry) this.#altered.delete(name);
-      else this.#altered.add(name);
       if (pop === null) {
         this.#sent.delete(name);
         if (holder !== undefined) this.#ends.push([holder, 0, ['REDELIVER', 'CONFIRM', ticket]]);
@@ -191,22 +171,12 @@ class MirroredPops implements Mirrored {
       }
       const group = ownerOf(this.#standby.ring, pop.key);
       this.#sent.set(name, group);
-      const sent = this.#takesExpiry
-        ? parts
-        : cutIntoParts(encodeHeldPop({ ...pop, expiresAt: null }));
-      yield [group, 0, ['REDELIVER', 'COPY', ticket, ...sent]];
+      yield [group, 0, ['REDELIVER', 'COPY', ticket, ...parts]];
     }
   }
 
   writesAfterKeys(): Iterable<Write> {
     return this.#ends;
-  }
-
-  gaps(): Gap[] {
-    const { size: count } = this.#altered;
-    if (count === 0) return [];
-    const text = `a popped element would return without the expiry of its key, because the standby is below feature level ${SINCE.defaultRedelivery}`;
-    return [{ part: HELD_POPS, text, count }];
   }
 }
 

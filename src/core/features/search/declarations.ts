@@ -115,7 +115,7 @@ export const isRemoval = (words: readonly string[]): boolean => words.length ===
 export const declarationsIn = ({ items }: Reply): Declaration[] =>
   items.map((words) => words.items.map(textIn));
 
-/** Returns those of all groups, or null if the user may not list them. A cluster below level 7 has none. */
+/** Returns those of all groups, or null if the user may not list them. */
 export function* listDeclarations(ask: Ask): Talk<Declaration[] | null> {
   const reply = yield* ask(['FT._DEFINITIONS']);
   if (reply.kind !== '-') return declarationsIn(reply);

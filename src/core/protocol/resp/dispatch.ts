@@ -28,7 +28,6 @@ import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue, isExec } from './commands/multi.ts';
 import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts';
 import { trackKeys } from './commands/tracking.ts';
-import { guardWords } from './commands/watch.ts';
 import { type AnyCommand, refuse, WAIT } from './local.ts';
 import { withLoneReceivers, withReceivers } from './receivers.ts';
 import { type Call, RESP_FLAG, type RespState } from './state.ts';
@@ -170,14 +169,13 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   const { args, payload } = call;
   if (args.count > STEPS_MAX && hasTooManyKeys(command, args))
     return refusal('TRANSACTION_TOO_LARGE');
-  const watch = (state.watch?.missingIn ?? 0) !== 0 ? state.watch : null;
   const deletesKeys = hasFlag(command, COMMAND.DROPS) && args.count === 3 && args.is(2, 'DD');
-  if (deletesKeys && watch === null) return startDropping(call, state, command);
+  if (deletesKeys) return startDropping(call, state, command);
   // Only words can tell the store that a read is no use.
   const isUntouched = state.isNoTouch && command.isUse;
   const isNative =
     !isUntouched && hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
-  if (command.level < SINCE.commandWords && isNative && watch === null) {
+  if (command.level < SINCE.commandWords && isNative) {
     const reply = command.translate!(call, state);
     const isOneStep = payload.count <= 1 && !payload.hasLongKey;
     if (isOneStep && call.targetDatabase === call.database) return reply;
@@ -186,14 +184,13 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   if (hasLongKey(command, args) && !takesStoredLongKeys(command, args, call.server.level())) {
     return refusal('KEY_TOO_LARGE');
   }
-  const reply = watch === null ? REPLIES : guardWords(call, watch, command);
   call.list.add(args, command.flags, state.database, state.isResp3);
   if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args, state.lastWait?.wait);
   call.blocks ||= call.wait !== null;
   const mayPop = command.popEnd !== null || (~command.flags & WRITING_SCRIPT) === 0;
   call.mayHold = mayPop && call.wait === null && call.heldKeys.holds(command, args);
   const cursor = command.cursorOf?.(args) ?? null;
-  return cursor === null ? reply : firstPage(call, state, cursor);
+  return cursor === null ? REPLIES : firstPage(call, state, cursor);
 }
 
 /** Its steps could not fit, so it need not go through the log to be refused. */

@@ -35,7 +35,7 @@ export interface Tally {
 }
 
 /** Whose subscribers a count covers. */
-export type Reach = 'cluster' | 'node' | 'none';
+export type Reach = 'cluster' | 'node';
 
 export interface PubSub {
   /** Makes the change, sends its confirmations, and then lets the blocked connection go on. */

@@ -70,8 +70,6 @@ export interface Watch {
   /** By database and key, with one character for the number and for each byte. */
   readonly revisions: Map<string, number>;
   bytes: number;
-  /** One bit for each database in which a watched key was missing, below feature level 8. */
-  missingIn: number;
   /** EXEC fails, whatever the store says. */
   isBroken: boolean;
 }
@@ -120,8 +118,6 @@ export function newRespState(login: Login, now: number) {
     isNoEvict: false,
     /** Its reads do not count as uses of their keys. */
     isNoTouch: false,
-    /** A client of Redis Cluster has sent READONLY, while another node was the master. */
-    isAtReplica: false,
     /** As CLIENT REPLY set it. */
     replies: 'ON' as 'ON' | 'OFF' | 'SKIP',
     /** The next four describe the last command. `tag` and `trace` go with its requests. */

@@ -124,19 +124,7 @@ const myId = inClusterMode(
       out.string(server.directory.topology().self.name),
 );
 
-/**
- * It matters only below level 8. A cluster then still has nodes whose master counts all subscribers, so a
- * replica counts none on such a connection (subscribe.ts).
- */
-const readOnly = inClusterMode(({ server }, state) => {
-  const { master, self } = server.directory.topology();
-  state.isAtReplica = master?.id !== self.id;
-  return OK;
-});
-const readWrite = inClusterMode((_, state) => {
-  state.isAtReplica = false;
-  return OK;
-});
+const accepted = inClusterMode(() => OK);
 
 // biome-ignore format: a table
 export const CLUSTER_COMMANDS = [
@@ -153,7 +141,7 @@ export const CLUSTER_COMMANDS = [
     ['CLUSTER|SLAVES node', 3, LOCAL, NO_KEY, replicasOf, 'The same as CLUSTER REPLICAS'],
   ]),
   ...translated<Answer>('connection', SINCE.discovery, [
-    ['READONLY', 1, CONNECTION, NO_KEY, readOnly, 'Is accepted in cluster mode. Every node serves reads without it'],
-    ['READWRITE', 1, CONNECTION, NO_KEY, readWrite, 'Is accepted in cluster mode. Every node serves writes without it'],
+    ['READONLY', 1, CONNECTION, NO_KEY, accepted, 'Is accepted in cluster mode. Every node serves reads without it'],
+    ['READWRITE', 1, CONNECTION, NO_KEY, accepted, 'Is accepted in cluster mode. Every node serves writes without it'],
   ]),
 ];

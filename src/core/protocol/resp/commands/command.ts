@@ -44,8 +44,8 @@ const BY_NAME = new WeakMap<Index, ReadonlyMap<string, Entry<Answer>>>();
 /** The entries that the words after the subcommand name. All, if there are no such words. */
 function named(index: Index, args: Arguments): (Entry<Answer> | null)[] {
   if (args.count <= 2) return index.entries;
-  const named = () => new Map(everyEntry(index).map((entry) => [described(entry).name, entry]));
-  const byName = BY_NAME.getOrInsertComputed(index, named);
+  const collect = () => new Map(everyEntry(index).map((entry) => [described(entry).name, entry]));
+  const byName = BY_NAME.getOrInsertComputed(index, collect);
   const length = Math.min(args.count - 2, NAMED_MAX);
   return Array.from({ length }, (_, n) => byName.get(args.quoted(n + 2).toLowerCase()) ?? null);
 }

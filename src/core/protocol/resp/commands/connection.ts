@@ -203,7 +203,6 @@ const reset: Answer = (call, state) => {
   state.isSilent = false;
   state.isNoEvict = false;
   state.isNoTouch = false;
-  state.isAtReplica = false;
   state.isResp3 = false;
   state.database = 0;
   state.name = '';

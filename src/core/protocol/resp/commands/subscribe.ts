@@ -4,7 +4,6 @@ import { Glob } from '../../../../base/glob.ts';
 import { allowsName, CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../../access/channels.ts';
 import type { Rights } from '../../../access/rights.ts';
 import { WORK } from '../../../budget/budget.ts';
-import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
@@ -97,17 +96,14 @@ function findNames(
  * A client of Redis Cluster adds up the answers of all nodes, and need not say what it is. So in cluster
  * mode a node answers for its own subscribers, as one of Redis does.
  */
-function reachOf(server: Server, { isAtReplica }: RespState): Reach {
-  if (isClusterMode(server) && server.level() >= SINCE.fullerScripts) return 'node';
-  return isAtReplica ? 'none' : 'cluster';
-}
+const reachOf = (server: Server): Reach => (isClusterMode(server) ? 'node' : 'cluster');
 
 const channels =
   (kind: TopicKind): Answer =>
   (call, state) => {
     const { args, server } = call;
     const { login } = state;
-    const reach = reachOf(server, state) === 'node' ? 'node' : 'cluster';
+    const reach = reachOf(server);
     if (args.count > 3) return wrongSubcommand(args, 'PUBSUB');
     if (args.count === 3 && args.bytes[2]! > PATTERN_BYTES_MAX) return LONG_PATTERN;
     if (!call.accessControl.users.isKnown) return refuse(call, USERS_UNKNOWN);
@@ -128,7 +124,7 @@ const numsub =
   (call, state) => {
     const { args, server, accessControl } = call;
     const { login } = state;
-    const reach = reachOf(server, state);
+    const reach = reachOf(server);
     if (!accessControl.users.isKnown) return refuse(call, USERS_UNKNOWN);
     const names: string[] = [];
     for (let word = 2; word < args.count; word++) {
@@ -145,9 +141,9 @@ const numsub =
     };
   };
 
-const numpat: Answer = (call, state) => {
+const numpat: Answer = (call) => {
   const { pubsub } = call.server;
-  const reach = reachOf(call.server, state);
+  const reach = reachOf(call.server);
   return inOrder(call, (out) => {
     const patterns = new Set<string>();
     for (const map of pubsub.names(TOPIC.PATTERN, reach))

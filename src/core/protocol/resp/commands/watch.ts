@@ -1,21 +1,15 @@
 /**
  * WATCH records each key's revision, and EXEC makes them the conditions of its transaction.
  *
- * From feature level 8 on, the store reports a missing key as absent since its present revision,
+ * The store reports a missing key as absent since its present revision,
  * and sees by itself whether the key came and went (engine/transactions/absence.ts).
- *
- * Below that level a missing key has revision 0, so the store cannot tell.
- * The connection then checks the results of its own commands: if one finds or changes a key
- * that was missing at WATCH, the watch is broken. Such a command blocks, so that a pipelined EXEC
- * waits for that check.
  */
 
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { CONDITION_KIND } from '../../../commands/payload.ts';
-import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
-import { COMMAND, hasFlag, someKey } from '../../../commands/row.ts';
+import { error, OK, refusal } from '../../../commands/replies.ts';
 import { CONDITION, NO_SUCH_REVISION, TX, TX_COMMAND_BYTES } from '../../../transaction.ts';
-import type { Answer, AnyCommand } from '../local.ts';
+import type { Answer } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Watch } from '../state.ts';
 
@@ -37,7 +31,7 @@ const keyOf = (name: string): Uint8Array => latin1Bytes(name.slice(1));
 
 export const watch: Answer = (call, state) => {
   if (state.queue !== null) return error('ERR WATCH inside MULTI is not allowed');
-  state.watch ??= { revisions: new Map(), bytes: 0, missingIn: 0, isBroken: false };
+  state.watch ??= { revisions: new Map(), bytes: 0, isBroken: false };
   const watched = state.watch;
   const { args, payload } = call;
   if (watched.bytes + args.spanBytes + args.count * TX_COMMAND_BYTES > COMMAND_BYTES_MAX) {
@@ -57,7 +51,6 @@ export const watch: Answer = (call, state) => {
   return (out, rows) => {
     for (const key of keys) {
       rows.next();
-      if (rows.revision === 0) watched.missingIn |= 1 << key.charCodeAt(0);
       watched.revisions.set(key, rows.revision);
     }
     OK(out, rows);
@@ -69,37 +62,8 @@ export const unwatch: Answer = (_, state) => {
   return OK;
 };
 
-function addCondition({ list }: Call, name: string, kind: number, revision: number): void {
-  list.addCondition({ database: name.charCodeAt(0), kind, revision, key: keyOf(name) });
-}
-
-export function addConditions(call: Call, { revisions }: Watch): void {
-  for (const [name, revision] of revisions) {
-    addCondition(call, name, CONDITION_KIND.REVISION, revision);
-  }
-}
-
-/** The reply to a command's words, with the check above. The store observes the missing keys. */
-export function guardWords(call: Call, watched: Watch, command: AnyCommand): Reply {
-  const missing = new Set<string>();
-  someKey(command, call.args, (args, word) => {
-    // MOVE and COPY may write to any database.
-    for (let database = 0; watched.missingIn >>> database !== 0; database++) {
-      if ((watched.missingIn & (1 << database)) === 0) continue;
-      const name = nameOfWord(database, args, word);
-      if (watched.revisions.get(name) === 0) missing.add(name);
-    }
-    return false;
-  });
-  // A script may use keys that it does not declare.
-  for (const [name, revision] of hasFlag(command, COMMAND.SCRIPT) ? watched.revisions : []) {
-    if (revision === 0) missing.add(name);
-  }
-  if (missing.size === 0) return REPLIES;
-  for (const name of missing) addCondition(call, name, CONDITION_KIND.OBSERVED, 0);
-  call.blocks = true;
-  return (out, rows) => {
-    watched.isBroken ||= rows.isTouched;
-    REPLIES(out, rows);
-  };
+export function addConditions({ list }: Call, { revisions }: Watch): void {
+  const kind = CONDITION_KIND.REVISION;
+  for (const [name, revision] of revisions)
+    list.addCondition({ database: name.charCodeAt(0), kind, revision, key: keyOf(name) });
 }

@@ -86,6 +86,11 @@ const UPKEEP = nodeFolders(
   ...['replication', 'storage', 'leadership', 'entries', 'repair', 'snapshots'],
   ...['replicas', 'membership', 'placement', 'lifecycle'],
 );
+/** The folders that every request needs. Routing imports no others. */
+const ROUTING_MAY_IMPORT = nodeFolders(
+  ...['group-state', 'clients', 'metrics', 'requests', 'spreading', 'replication', 'storage'],
+  ...['reads', 'proposals', 'forwarding', 'replicas', 'routing'],
+);
 /** The folders that only track or record what the others do. */
 const PASSIVE = nodeFolders('charts', 'metrics', 'raft-trace');
 
@@ -290,6 +295,12 @@ export default {
         path: NODE,
         pathNot: [nodeFolders('clients'), '^src/node/(config|requester)\\.ts$'],
       },
+    ),
+    mustNotImport(
+      'node-routing-names-no-feature',
+      'Routing imports no feature, not even its types. A feature gets a line in src/node/request-features.ts.',
+      { path: nodeFolders('routing'), pathNot: TEST },
+      { path: [NODE_FOLDER, FEATURE], pathNot: ROUTING_MAY_IMPORT },
     ),
     mustNotImport(
       'node-replies-through-requesters',

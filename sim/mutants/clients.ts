@@ -197,7 +197,7 @@ export const CLIENT_MUTANTS = mutantsOf('cluster', [
     note: 'a node answers stale reads from a lost or diverged state',
     edits: [
       {
-        file: 'src/node/routing/route-requests.ts',
+        file: 'src/node/routing/dispatch.ts',
         find: `  const { rebuild, hashes } = group;
   if (rebuild !== null) return { code: rebuild.code, detail: rebuild.detail };`,
         replace: '  const { hashes } = group;',

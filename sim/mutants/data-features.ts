@@ -48,9 +48,9 @@ export const DATA_FEATURE_MUTANTS = mutantsOf('dense', [
     note: 'a request overtakes an earlier one of its connection that waits for a cold value',
     edits: [
       {
-        file: 'src/node/values/prefetch.ts',
-        find: ' && !isRepairing && !held.has(connection)) return false;',
-        replace: ' && !isRepairing) return false;',
+        file: 'src/node/requests/queues.ts',
+        find: 'routing.queues.has(keyOf(request, side));',
+        replace: '(routing.queues.get(keyOf(request, side))?.[0]?.parkedAt ?? null) !== null;',
       },
     ],
   },

@@ -208,8 +208,8 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/lifecycle/stopping.ts',
-        find: 'if (isAboutToStop(node)) refuseParked(node);',
-        replace: 'if (node.stopping !== null) refuseParked(node);',
+        find: 'if (isAboutToStop(node)) refuseAllWaiting(node);',
+        replace: 'if (node.stopping !== null) refuseAllWaiting(node);',
       },
     ],
   },

@@ -17,6 +17,7 @@ import type { Failure } from '../base/errors.ts';
 import type { ClusterId, GroupId, Millis } from '../base/units.ts';
 import type { StoreEvent, StoreState } from '../core/engine/state.ts';
 import { allMembers } from '../core/members.ts';
+import { NAMED_BEFORE, type NamedSettings } from '../core/named-settings.ts';
 import type { Refusal } from '../core/raft/out.ts';
 import { currentConfiguration, type RaftState } from '../core/raft/state.ts';
 import type { Ring } from '../core/router/ring.ts';
@@ -150,6 +151,10 @@ export function requestHousekeeping(node: CommonView): void {
 export function findGroup(node: CommonView, id: GroupId): Group | null {
   return node.routes[id]?.replica ?? null;
 }
+
+/** The cluster's settings that have Redis' names, as this node has applied them. */
+export const namedOf = (node: CommonView): NamedSettings =>
+  findGroup(node, CATALOG_GROUP)?.store.settings?.named ?? NAMED_BEFORE;
 
 /** The members of the catalog's group, which has every node. Empty without a replica of it. */
 export function catalogMembers(node: CommonView): readonly Member[] {

@@ -122,15 +122,6 @@ export interface Retry {
   readonly next: Uint8Array | null;
 }
 
-/** A request that waits until a leader is known. */
-export interface Parked {
-  readonly since: Millis;
-  readonly requester: Requester;
-  readonly slot: number;
-  readonly operation: number;
-  readonly command: Uint8Array;
-}
-
 /** A state that is lost or wrong, until a leader's snapshot has replaced it. */
 export interface Rebuild {
   /** UNAVAILABLE is no fault: the replica was dropped and has returned, or it catches up. */

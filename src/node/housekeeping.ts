@@ -24,6 +24,7 @@ import { guaranteedDurability } from '../core/wal/queue.ts';
 import { wal } from '../core/wal/step.ts';
 import { hasStoreWork } from './apply.ts';
 import { findGroup, hasSeveralGroups, requestHousekeeping } from './common.ts';
+import { sweepDirectory } from './directory/step.ts';
 import { etcdDeadline } from './etcd/step.ts';
 import { feedsDeadline } from './feeds/step.ts';
 import { forwardDeadline } from './forwarding/follower.ts';
@@ -45,7 +46,9 @@ import { noteOwnCommit } from './replication/freshness.ts';
 import { followClocks } from './replication/log-clock.ts';
 import { stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
-import { sweepDeadline } from './routing/timeouts.ts';
+import { queuesDeadline } from './routing/dispatch.ts';
+import { closeIdleClients } from './routing/idle-clients.ts';
+import { expireRequests, sweepDeadline } from './routing/timeouts.ts';
 import { areUsersSettled } from './routing/users.ts';
 import { hasSnapshotWork, snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
@@ -70,6 +73,15 @@ export function tickMachines(node: NodeState): void {
     if (now >= node.gossipAt) stepGossip(node, TICK);
     if (now >= node.setBack.dueAt) tickSetBack(node);
   }
+}
+
+/** Runs the checks of requests and clients that are made at intervals. */
+export function sweepClients(node: NodeState): void {
+  if (node.phase !== 'serving' || node.now < node.nextSweep) return;
+  expireRequests(node);
+  sweepDirectory(node);
+  const outlets = node.watch.watchers.outlets.byConnection;
+  closeIdleClients(node, (id) => (outlets.get(id)?.watchers.size ?? 0) > 0);
 }
 
 /** The latest time for the next turn. */
@@ -100,11 +112,13 @@ function servingDeadline(node: NodeState): number {
     node.cache.dueAt,
     node.redelivery.dueAt,
     node.userWatch.seedAt,
-    forwardDeadline(node, node.userWatch.hasJustLearnt),
+    forwardDeadline(node),
     node.usesWaiters ? waitersDeadline(node) : NEVER,
     node.postponedReads.queue.length > 0 && node.postponedReads.isDue ? node.now : NEVER,
     feedsDeadline(node),
   );
+  for (const route of node.routes)
+    if (route.routing.queues.size > 0) earliest = Math.min(earliest, queuesDeadline(node, route));
   for (const { batch, proposals, effects, store, applyThrough } of node.awake) {
     if (batch.writes.keptRows > 0) earliest = Math.min(earliest, proposals.gatherUntil);
     const mayWait = effects.waitUntil > node.now && store.appliedIndex < applyThrough;

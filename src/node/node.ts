@@ -52,7 +52,7 @@ import { DiskRouter } from './replication/disk-router.ts';
 import { knownLevel, leastLevel, offeredLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { newSyncInTurn } from './replication/sync-in-turn.ts';
-import { HeldPublishes } from './requests/held-publishes.ts';
+import { REQUEST_FEATURES } from './request-features.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { RequestTimeout } from './requests/request-timeout.ts';
 import { newRunningEntry } from './requests/running-entry.ts';
@@ -193,7 +193,8 @@ export class Node implements NodeDriver {
       summary,
       planner: new Planner(),
       crossings,
-      heldPublishes: new HeldPublishes(),
+      features: REQUEST_FEATURES,
+      reasons: [],
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),

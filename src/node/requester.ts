@@ -17,8 +17,8 @@ export interface Requester {
   readonly id: number;
   /** The forwarded batch, if its sender wants it named in the entries of its writes. */
   readonly origin: BatchName | null;
-  /** For a part of a request (spread.ts): the connection's own requester. */
-  readonly whole?: Requester;
+  /** If it acts for a connection, as a part of a request does (spread.ts): the connection's own requester. */
+  readonly whole?: Requester | undefined;
   /** When it sends a refused request again by itself (forwarding/patience.ts). Most never do. */
   readonly retries?: 'always' | 'with several groups';
   /** It sends for many clients, and the end of one of its requests ends no other (proposals/gathering.ts). */

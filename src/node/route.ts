@@ -9,7 +9,8 @@ import type { Announcement } from '../core/placement/codec.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../core/types.ts';
 import type { CommonView } from './common.ts';
-import type { Group, Parked } from './group.ts';
+import type { Group } from './group.ts';
+import type { RoutedRequest } from './group-state/batch.ts';
 import type { Feed, Journal } from './group-state/feed.ts';
 import type { ForwardStream } from './group-state/forward-stream.ts';
 import type { KeptResults } from './group-state/kept-results.ts';
@@ -18,15 +19,39 @@ export interface Route {
   readonly id: GroupId;
   /** Any replica, even one that is still being filled or is about to be dropped. */
   replica: Group | null;
-  /** The newest announcement of a leader, which may be this node or dead. */
+  /** The newest announcement of a leader. That leader may be this node, or may have died since. */
   heard: Heard | null;
-  /** The routing state is kept when the replica is dropped. */
+  /** This state is kept when the replica is dropped. */
   readonly routing: Routing;
 }
 
-/** How requests reach a group's leader when this node does not lead. */
+/** Why a request waits. A feature supplies it (request-features.ts). */
+export interface Reason {
+  readonly name: string;
+  /** The connection's later requests do not wait behind this one, unless they have the same reason. */
+  readonly letsOthersPass: boolean;
+  /** When the wait ends if nothing else happens: 0 once it is over, NEVER if only an event ends it. It changes nothing. */
+  endsAt(): number;
+}
+
+/** A request in a connection's queue (requests/queues.ts). */
+export interface Waiting {
+  readonly request: RoutedRequest;
+  /** Its queue: the id of its connection, or the name of a side queue and that id. */
+  readonly key: number | string;
+  readonly reasons: readonly Reason[];
+  /** Since when it waits for the group's leader, or null if it does not. */
+  parkedAt: Millis | null;
+  /** What happens when its wait has ended. Null: it is sent to the leader. */
+  readonly resume: ((request: RoutedRequest) => void) | null;
+}
+
+/** How requests reach a group's leader. */
 export interface Routing {
-  parked: Parked[];
+  /** The connections' queues of waiting requests, none of which is empty. */
+  readonly queues: Map<Waiting['key'], Waiting[]>;
+  /** The number and the size of the requests in them that wait for the leader. */
+  parkedCount: number;
   parkedBytes: number;
   /** With several groups: since when no leader is known, and why none can come (placement/quorums.ts). */
   leaderlessSince: Millis | null;

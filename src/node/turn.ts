@@ -19,7 +19,13 @@ import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
 import { sendServedReplies } from './forwarding/leader.ts';
-import { beginHousekeeping, checkGrowth, planHousekeeping, tickMachines } from './housekeeping.ts';
+import {
+  beginHousekeeping,
+  checkGrowth,
+  planHousekeeping,
+  sweepClients,
+  tickMachines,
+} from './housekeeping.ts';
 import { takeInputs } from './inputs.ts';
 import { transferIfDiskShort } from './leadership/short-disk.ts';
 import { transferIfDiskStalled } from './leadership/stalled-disk.ts';
@@ -44,7 +50,6 @@ import { persistRecords } from './replication/persist.ts';
 import { sendReplies } from './requests/replies.ts';
 import { followOutage } from './routing/outage.ts';
 import { routeRequests } from './routing/route-requests.ts';
-import { expireRequests } from './routing/timeouts.ts';
 import { followUsers, invalidateStaleUsers, storeFirstUsers } from './routing/users.ts';
 import { reportProgress } from './script-effects/leader.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
@@ -53,7 +58,7 @@ import { watchDiskSpace } from './storage/disk-space.ts';
 import { watchMemory } from './storage/memory-room.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
 import { forgetRooms, watchRoom } from './storage/room.ts';
-import { prefetchLogged } from './values/prefetch.ts';
+import { followValueWaits, prefetchLogged } from './values/prefetch.ts';
 import { moveValues } from './values/step.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
@@ -93,7 +98,9 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
 
   // Propose: requests become entries and read rounds, here or at their leader.
   if (now >= node.userWatch.seedAt) storeFirstUsers(node); // a password closes an open cluster
-  routeRequests(node); // batch, forward, park or refuse each request
+  if (node.values.waits.size > 0) followValueWaits(node); // start the reads that had no room
+  if (node.postponedReads.queue.length > 0) node.postponedReads.chooseNext(node); // long searches
+  routeRequests(node); // batch, forward, queue or refuse each request, those that waited first
   if (node.usesWaiters) serveWaiters(node); // try blocking commands again, or end them
   if (now >= node.redelivery.dueAt) serveRedelivery(node); // confirm or return held pops
   const hasCalls = node.connections.out.calls.length > 0;
@@ -122,7 +129,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (node.isHousekeeping) {
     takeSnapshots(node); // save one slice of each running snapshot
     throttleWriters(node); // slow clients that write faster than snapshots are taken
-    expireRequests(node); // time out requests, close slow readers
+    sweepClients(node); // time out requests, close slow readers and idle clients
     continueTransfers(node); // give up leadership once the accepted requests are answered
     updateMembership(node, node.userWatch.isCaughtUp); // change members, replace lost stores
   }

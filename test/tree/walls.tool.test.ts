@@ -185,6 +185,11 @@ const violations: readonly (readonly [string, string, string])[] = [
   ],
   ['node-turn-is-the-top', 'src/node/storage/upwards.ts', "import '../turn.ts';"],
   ['node-clients-stand-alone', 'src/node/clients/state.ts', "import '../common.ts';"],
+  [
+    'node-routing-names-no-feature',
+    'src/node/routing/repairs.ts',
+    "import '../repair/rebuild.ts';",
+  ],
   ['node-replies-through-requesters', 'src/node/repair/client.ts', "import '../clients/slots.ts';"],
   [
     'node-replies-through-requesters',

@@ -44,9 +44,15 @@ test('parked errands are a leak only after their deadline, and other requests at
       now,
       connections: { count: 0, out: { requests: { reply: [], trace: [] } } },
       requestTimeout: { patienceMs: () => 5000 },
-      routes: [{ routing: { parked: Array(500).fill({ requester, since: 0 }) } }],
+      routes: [
+        {
+          routing: {
+            queues: new Map([[1, Array(500).fill({ request: { requester }, parkedAt: 0 })]]),
+          },
+        },
+      ],
     } as unknown as NodeState);
-  expect(check(new Errand(null), 5000)).not.toThrow();
-  expect(check(new Errand(null), 5001)).toThrow('500 items');
+  expect(check(new Errand(), 5000)).not.toThrow();
+  expect(check(new Errand(), 5001)).toThrow('500 items');
   expect(check({}, 0)).toThrow('500 items');
 });

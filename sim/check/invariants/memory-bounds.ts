@@ -13,7 +13,7 @@ import { ChangeLane } from '../../../src/core/engine/change-lane.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
 import { BLOCK_BYTES, BLOCK_UNITS } from '../../../src/core/engine/table/blocks.ts';
 import { PAGE_UNITS } from '../../../src/core/engine/table/slab.ts';
-import type { Parked } from '../../../src/node/group.ts';
+import type { Waiting } from '../../../src/node/route.ts';
 import { Errand } from '../../../src/node/spreading/spread.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
@@ -58,10 +58,14 @@ export function checkCollectionSizes(node: NodeState): void {
  */
 function countedSizes(node: NodeState): Map<object, number> {
   const { routes, now, requestTimeout } = node;
-  const counts = ({ requester, since }: Parked): boolean =>
-    !(requester instanceof Errand) || now - since > requestTimeout.patienceMs();
+  const counts = ({ request, parkedAt }: Waiting): boolean =>
+    !(request.requester instanceof Errand) || now - (parkedAt ?? now) > requestTimeout.patienceMs();
   const sizes = new Map<object, number>();
-  for (const { routing } of routes) sizes.set(routing.parked, routing.parked.filter(counts).length);
+  for (const { routing } of routes) {
+    const queues = [...routing.queues.values()];
+    for (const queue of queues) sizes.set(queue, queue.filter(counts).length);
+    sizes.set(routing.queues, queues.filter((queue) => queue.some(counts)).length);
+  }
   const { reply, trace } = node.connections.out.requests;
   for (const column of [reply, trace]) sizes.set(column, column.filter(Boolean).length);
   return sizes;

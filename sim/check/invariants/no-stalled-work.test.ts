@@ -17,7 +17,6 @@ function setup() {
   const outstanding = [{ isTracked: false }];
   const stream = { leader: LEADER, term: 3, outstanding, batched: { rows: { count: 0 } } };
   const waiting: { index: number }[] = [];
-  const parked: object[] = [];
   const group = {
     raft,
     unsynced: { held: { count: 1 } },
@@ -25,7 +24,11 @@ function setup() {
     store: { appliedIndex: 7, appliedTerm: 3 },
   };
   const connections = { logins: { users: { isKnown: true } } };
-  const routing = { stream: stream as object | null, parked };
+  const routing = { stream: stream as object | null, queues: new Map(), parkedCount: 0 };
+  const park = (): void => {
+    routing.queues.set(1, [{ parkedAt: 0, reasons: [] }]);
+    routing.parkedCount = 1;
+  };
   const routes = [{ id: 0, replica: group, routing }];
   const node = {
     config: { id: 1 },
@@ -44,7 +47,7 @@ function setup() {
     routing,
     stream,
     waiting,
-    parked,
+    park,
     turn: () => stalledWork.afterTurn(node as unknown as NodeState),
   };
 }
@@ -70,10 +73,10 @@ test('forwarding stops one turn after the leadership ends', () => {
 });
 
 test('tracked requests may wait for the log of the next term, and others behind them', () => {
-  const { raft, stream, parked, turn } = setup();
+  const { raft, stream, park, turn } = setup();
   raft.currentTerm = 4;
   stream.outstanding[0]!.isTracked = true;
-  parked.push({});
+  park();
   turn();
   expect(turn).not.toThrow();
 });
@@ -87,9 +90,9 @@ test('a request gets its reply when its entry is applied', () => {
 });
 
 test('parked requests continue once a leader is known', () => {
-  const { raft, routing, parked, turn } = setup();
+  const { raft, routing, park, turn } = setup();
   routing.stream = null;
-  parked.push({});
+  park();
   raft.leaderMember = null;
   turn();
   turn();

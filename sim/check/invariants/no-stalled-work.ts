@@ -25,7 +25,7 @@ import type { Group } from '../../../src/node/group.ts';
 import type { ForwardStream } from '../../../src/node/group-state/forward-stream.ts';
 import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import { mayProposeOwn } from '../../../src/node/proposals/own-entries.ts';
-import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
+import { leaderOf, type Route, termOf, type Waiting } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { awaitsValues } from '../../../src/node/values/prefetch.ts';
 import { violate } from '../online/violate.ts';
@@ -54,8 +54,8 @@ function mayAwaitEffects(node: NodeState, { effects, raft, routing, readRounds }
 export class StalledWorkCheck {
   /** Streams whose leader was already gone at the end of a turn. */
   readonly #over = new WeakSet<ForwardStream>();
-  /** Queues that were still parked at the end of a turn although the leader was known. */
-  readonly #led = new WeakSet<Route['routing']['parked']>();
+  /** Requests that were still parked at the end of a turn although the leader was known. */
+  readonly #led = new WeakSet<Waiting>();
 
   afterTurn(node: NodeState): void {
     const { config, groups, records, now } = node;
@@ -83,30 +83,31 @@ export class StalledWorkCheck {
       }
     }
     for (const route of node.routes) {
-      const { stream, parked } = route.routing;
+      const { stream, parkedCount } = route.routing;
       if (stream !== null) this.#checkStream(node, route, stream);
-      if (parked.length > 0) this.#checkParked(node, route);
+      if (parkedCount > 0) this.#checkParked(node, route);
     }
   }
 
   #checkParked(node: NodeState, route: Route): void {
-    const { parked, stream } = route.routing;
+    const { queues, stream } = route.routing;
+    const heads = [...queues.values()].map((queue) => queue[0]!);
     const isHeld =
       isCrowded(node, route) || (route.replica !== null && holdsPatientRequests(route.replica));
     const leader = leaderOf(node, route);
     if (leader === null || isHeld || !node.connections.logins.users.isKnown) {
-      this.#led.delete(parked);
+      for (const head of heads) this.#led.delete(head);
       return;
     }
     if (stream !== null && stream.term !== termOf(route)) return;
-    if (node.userWatch.hasJustLearnt) {
-      if (nodeDeadline(node) > node.now) {
+    for (const head of heads) {
+      if (head.parkedAt === null || head.reasons.length > 0) continue;
+      if (node.userWatch.hasJustLearnt && nodeDeadline(node) > node.now)
         violate('liveness', `node ${node.config.id} sleeps although it has learnt its users`);
-      }
-    } else if (this.#led.has(parked)) {
-      violate('liveness', `node ${node.config.id} keeps requests that are for node ${leader.id}`);
+      if (this.#led.has(head))
+        violate('liveness', `node ${node.config.id} keeps requests that are for node ${leader.id}`);
+      this.#led.add(head);
     }
-    this.#led.add(parked);
   }
 
   #checkStream(node: NodeState, route: Route, stream: ForwardStream): void {

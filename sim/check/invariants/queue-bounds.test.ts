@@ -86,11 +86,21 @@ function withWaiting(waiting: Waiting) {
     requests: { batch: { bytes: new Uint8Array(bytes) } },
   }));
   const stream = { outstanding, nextSequence: sent.length + 1, batchedBytes: 0, waitingBytes };
-  const commands = parked.map((bytes) => ({ command: new Uint8Array(bytes) }));
+  const commands = parked.map((bytes) => ({ request: { bytes }, parkedAt: 0 }));
   const node = {
     config: { id: 1, limits: {}, parkedMax: 2, forwardsMax: 1, waitingBytesMax: 100 },
     groups: [{ id: 0, unsynced: { held } }],
-    routes: [{ id: 0, routing: { parked: commands, parkedBytes, stream } }],
+    routes: [
+      {
+        id: 0,
+        routing: {
+          queues: new Map([[1, commands]]),
+          parkedCount: parked.length,
+          parkedBytes,
+          stream,
+        },
+      },
+    ],
     connections: { count: 0, all: () => [] },
   };
   return () => checkClientLimits(node as unknown as NodeState);

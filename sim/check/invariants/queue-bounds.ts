@@ -21,6 +21,7 @@ import { isThrottling } from '../../../src/node/proposals/throttle.ts';
 import type { Route } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
+import { parkedIn } from './waiting-requests.ts';
 
 /** The initial size of the read lane's buffer. */
 const READ_LANE_BYTES = 256 * 1024;
@@ -103,8 +104,8 @@ export function checkClientLimits(node: NodeState): void {
     }
   }
   for (const route of node.routes) {
-    const { parked, parkedBytes, stream } = route.routing;
-    if (parked.length > 0 || parkedBytes > 0) checkParked(node, route);
+    const { queues, parkedCount, parkedBytes, stream } = route.routing;
+    if (queues.size + parkedCount + parkedBytes > 0) checkParked(node, route);
     if (stream !== null) checkForwarded(node, stream);
   }
 }
@@ -141,11 +142,12 @@ function checkKept(node: number, { kept, keptBytes, partBytes }: Connection['slo
 }
 
 function checkParked({ config }: NodeState, { id, routing }: Route): void {
-  const { parked, parkedBytes } = routing;
+  const { parkedCount, parkedBytes } = routing;
+  const parked = parkedIn({ routing });
   let bytes = 0;
-  for (const { command } of parked) bytes += command.length;
+  for (const { request } of parked) bytes += request.bytes;
   const isOverLimit = parked.length > config.parkedMax || bytes > config.waitingBytesMax;
-  if (!isOverLimit && bytes === parkedBytes) return;
+  if (!isOverLimit && bytes === parkedBytes && parked.length === parkedCount) return;
   const message = `group ${id}: ${parked.length} requests of ${bytes} bytes wait for a leader`;
   violate('queue-bound', `${message} at node ${config.id}, which counts ${parkedBytes}`);
 }

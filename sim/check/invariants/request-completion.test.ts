@@ -16,7 +16,7 @@ describe('open requests', () => {
   function setup() {
     const none = { rows: new Rows() };
     const requested: { reads: { rows: Rows } }[] = [];
-    const parked: { requester: Requester; slot: number }[] = [];
+    const parked: { request: { requester: Requester; slot: number } }[] = [];
     const group = {
       batch: { writes: none, reads: none, staleReads: none },
       proposals: { waiting: [] },
@@ -33,11 +33,8 @@ describe('open requests', () => {
       waiters: { requests: { open: 0 } },
       redelivery: { settlements: new Map() },
       pausedJob: null,
-      values: { held: new Map() },
-      postponedReads: { queue: [] },
       directory: new DirectoryState(),
-      heldPublishes: { byConnection: new Map() },
-      routes: [{ replica: group, routing: { parked, stream: null } }],
+      routes: [{ replica: group, routing: { queues: new Map([[1, parked]]), stream: null } }],
     } as unknown as NodeState;
     return { requested, parked, runCheck: () => checkRequestsTracked(node) };
   }
@@ -50,7 +47,7 @@ describe('open requests', () => {
     rows.push(PEER, 0);
     requested.push({ reads: { rows } });
     expect(runCheck).toThrow('of 3 open requests, node 1 will answer 2');
-    parked.push({ requester: CLIENT, slot: 1 });
+    parked.push({ request: { requester: CLIENT, slot: 1 } });
     runCheck();
   });
 });
@@ -65,7 +62,7 @@ describe('timeouts', () => {
       held: { batches: [] },
       leaderMissedAt,
     };
-    const group = { ...lists, stream };
+    const group = { ...lists, stream, queues: new Map([[1, lists.parked]]) };
     const runCheck = (now: number): void => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };
       checkRequestTimeouts({
@@ -99,7 +96,7 @@ describe('timeouts', () => {
     'a request in the queue "%s" times out',
     (name) => {
       const { group, runCheck } = setup();
-      (group[name] as { since: number }[]).push({ since: 100 });
+      (group[name] as object[]).push({ since: 100, parkedAt: 100 });
       runCheck(100 + TIMEOUT_MS);
       expect(() => runCheck(300 + TIMEOUT_MS)).toThrow('lets a request wait');
     },

@@ -25,6 +25,7 @@ import type { Route } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { Waiter } from '../../../src/node/waiters/waiter.ts';
 import { violate } from '../online/violate.ts';
+import { parkedIn } from './waiting-requests.ts';
 
 const isWaiting = ({ resp }: ProtocolState, slot: number): boolean =>
   resp?.waiting instanceof Waiter && resp.waiting.slot === slot;
@@ -37,13 +38,10 @@ export function checkRequestsTracked({
   etcd,
   served,
   routes,
-  heldPublishes,
   phase,
   pausedJob,
-  postponedReads,
   pubsub,
   redelivery,
-  values,
   waiters,
 }: NodeState): void {
   // A paused job holds its requests where they cannot be counted.
@@ -63,19 +61,11 @@ export function checkRequestsTracked({
     violate('liveness', `node ${config.id} blocks a Redis client that has all its replies`);
   }
   if (open === 0) return;
-  const publishes = [...heldPublishes.byConnection.values()].flat();
   const polled = [
     ...directory.polls.flatMap((it) => it.held),
     ...directory.answered.map((it) => it.held),
   ].filter((it) => connections.find(it.connection)?.slots.isOpen(it.slot));
-  const held =
-    countHeld(routes) +
-    polled.length +
-    [...values.held.values()].flat().filter(({ request }) => request.requester.isOpen(request.slot))
-      .length +
-    postponedReads.queue.filter((it) => !it.isSent && it.connection.requester.isOpen(it.slot))
-      .length +
-    publishes.filter((it) => it.requester.isOpen(it.slot)).length;
+  const held = countHeld(routes) + polled.length;
   if (held === open) return;
   violate('liveness', `of ${open} open requests, node ${config.id} will answer ${held}`);
 }
@@ -90,8 +80,9 @@ function countHeld(routes: readonly Route[]): number {
     else split.add(`${requester.id} ${slot}`);
   };
   for (const { routing, replica } of routes) {
-    const { parked, stream } = routing;
-    for (const { requester, slot } of parked) note(requester, slot);
+    const { queues, stream } = routing;
+    for (const queue of queues.values())
+      for (const { request } of queue) note(request.requester, request.slot);
     const rows = replica === null ? [] : rowsOf(replica);
     if (stream !== null)
       rows.push(stream.batched.rows, ...stream.outstanding.map((it) => it.requests.rows));
@@ -157,7 +148,6 @@ export function checkAnswered(
  */
 const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | undefined)[] =>
   [
-    routing.parked,
     replica?.readRounds.safe,
     replica?.readRounds.stale,
     isSwept ? replica?.readRounds.expiring : [],
@@ -179,6 +169,7 @@ export function checkRequestTimeouts(node: NodeState): void {
   };
   for (const route of routes) {
     for (const since of oldestOf(route, nextSweep === now + SWEEP_MS)) check(since, patienceMs);
+    for (const { parkedAt } of parkedIn(route)) check(parkedAt!, patienceMs);
     // Only writes whose leader was lost may wait longer.
     const { replica, routing } = route;
     const [proposed, stream] = [replica?.proposals.waiting[0], routing.stream];

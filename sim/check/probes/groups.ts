@@ -220,7 +220,7 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
   const { raft, rebuild } = group;
   const { stream } = group.routing;
   seen.isQuarantined = raft.isQuarantined;
-  if (group.routing.parked.length > 0) probes.sometimes('request-parked', true);
+  if (group.routing.parkedCount > 0) probes.sometimes('request-parked', true);
   const { settings } = group.store;
   if (settings !== seen.settings) {
     probes.sometimes('settings-changed', seen.settings !== null && raft.commitIndex > 1);

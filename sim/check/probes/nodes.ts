@@ -103,7 +103,11 @@ function observeValues(state: NodeState, probes: ProbeLedger): void {
   probes.sometimes('value-damage-scrubbed', values.scrubFindings > 0);
   probes.sometimes('value-damage-read', awaitsRepair(state));
   probes.sometimes('value-damage-repaired', values.repairs > 0);
-  for (const queue of values.held.values()) probes.sometimes('value-awaited', queue.length > 1);
+  for (const { routing } of values.waits.size > 0 ? state.routes : []) {
+    for (const [head, next] of routing.queues.values())
+      if (head!.reasons[0]?.name === 'values')
+        probes.sometimes('value-awaited', next !== undefined);
+  }
   for (const { operation } of values.tasks) {
     const isRemoved = operation?.kind === 'remove' && operation.file.endsWith('.values');
     probes.sometimes('value-file-removed', isRemoved);

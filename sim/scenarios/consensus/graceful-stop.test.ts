@@ -67,7 +67,7 @@ test('a stopping node refuses the requests that wait for a leader', () => {
   const client = scenario.client(follower);
   client.put('k', 'w');
   client.get('k');
-  scenario.until(() => groups[0]!.routing.parked.length === 2);
+  scenario.until(() => groups[0]!.routing.parkedCount === 2);
   scenario.cluster.admin(follower as NodeId, { kind: 'stop' });
   client.answer();
   expect(client.replies.map(({ outcome }) => outcome)).toEqual(['not-applied', 'not-applied']);

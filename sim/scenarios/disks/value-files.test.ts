@@ -131,9 +131,9 @@ test('a request waits for its cold value while others go on, and followers read 
   expect(other.ask('GET k')).toEqual([bulk('v')]);
   scenario.stallDisk(leader, 60);
   redis.send(['GET cold']);
-  scenario.until(() => scenario.state(leader).values.held.size === 1);
+  scenario.until(() => scenario.state(leader).values.waits.size === 1);
   expect(other.ask('GET k')).toEqual([bulk('v')]);
-  expect(scenario.state(leader).values.held.size).toBe(1);
+  expect(scenario.state(leader).values.waits.size).toBe(1);
   expect(redis.texts(1)).toEqual([bulk(jobOf(1))]);
   expect(redis.ask('HINCRBY job attempts 1')).toEqual([':1\r\n']);
   scenario.converge();

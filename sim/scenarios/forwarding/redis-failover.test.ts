@@ -288,7 +288,7 @@ test('a read is not retried behind a later write that waits for a leader', () =>
   const { raft, routing } = scenario.replica(near)!;
   scenario.until(() => raft.leader !== leader);
   client.send(['SET k later']);
-  scenario.until(() => routing.parked.length > 0);
+  scenario.until(() => routing.parkedCount > 0);
   scenario.release(replies);
   scenario.pass(10);
   scenario.release(others);

@@ -56,9 +56,9 @@ test('requests that wait for a leader are bounded in bytes', () => {
   scenario.until(() => group.raft.leader === 0);
   const client = scenario.client(lonely);
   for (let n = 0; n < 5; n++) client.put('k', 'x'.repeat(MIB));
-  scenario.until(() => group.routing.parked.length > 0);
+  scenario.until(() => group.routing.parkedCount > 0);
   scenario.pass(100);
-  expect(group.routing.parked).toHaveLength(3);
+  expect(group.routing.parkedCount).toBe(3);
   expect(client.answer()).toMatchObject({ outcome: 'not-applied' });
   scenario.finish();
 });

@@ -55,7 +55,7 @@ test.each(['restarted', 'was cut off'])(
     scenario.pass(how === 'restarted' ? 500 : 6000);
     const client = new ScriptedRedisClient(scenario, id, '127.0.0.1:1');
     client.send(['SET stolen 1']);
-    scenario.until(() => scenario.replica(id)!.routing.parked.length > 0);
+    scenario.until(() => scenario.replica(id)!.routing.parkedCount > 0);
     scenario.heal();
     const { userWatch, connections } = scenario.state(id);
     scenario.until(() => userWatch.revoked.revision > 0, { stepUs: 50 });

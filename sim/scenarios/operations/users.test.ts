@@ -149,7 +149,7 @@ test.each(['restarted', 'was cut off'])('a node that %s drops the requests that 
   scenario.pass(how === 'restarted' ? 500 : 6000);
   const stranger = at(follower);
   stranger.send(['SET k stolen']);
-  scenario.until(() => scenario.replica(follower)!.routing.parked.length > 0);
+  scenario.until(() => scenario.replica(follower)!.routing.parkedCount > 0);
   scenario.heal();
   expect(stranger.texts(1)).toEqual([NO_VERDICT]);
   expect(admin.ask('GET k')).toEqual(['$-1\r\n']);
@@ -183,12 +183,12 @@ test('a held request goes on as soon as the node has caught up, without another 
   scenario.pass(6000);
   user.send(['SET k v']);
   const { routing } = scenario.replica(follower)!;
-  scenario.until(() => routing.parked.length > 0);
+  scenario.until(() => routing.parkedCount > 0);
   scenario.release(rule);
   scenario.until(() => scenario.state(follower).connections.logins.users.isKnown, { stepUs: 50 });
   scenario.hold(leader, follower);
   scenario.pass(3);
-  expect(routing.parked).toHaveLength(0);
+  expect(routing.parkedCount).toBe(0);
 });
 
 test.each(['SET k stolen', 'BLPOP q 0'])('a held %s does not outlast its right', (request) => {

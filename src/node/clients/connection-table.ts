@@ -269,26 +269,13 @@ export class Connections {
     this.#delete(id);
   }
 
-  /** Opens a slot for row `row` of the turn's requests. */
-  openSlot(connection: Connection, row: number): number {
-    const isNative = connection.protocol.resp === null;
-    const tag = isNative ? this.#native.describe(connection, row) : this.out.requests.tag[row]!;
-    return this.#open(connection, row, tag);
-  }
-
-  /** The same for a row that is like the one before, while no monitor or trace wants it. */
-  openAlike(connection: Connection, row: number): number {
-    const isNative = connection.protocol.resp === null;
-    return this.#open(
-      connection,
-      row,
-      isNative ? connection.lastCommand : this.out.requests.tag[row]!,
-    );
-  }
-
-  #open(connection: Connection, row: number, tag: number): number {
+  /** Opens a slot for a row of the turn's requests. `isRepeat`: it is like the row before, and is not traced. */
+  openSlot(connection: Connection, row: number, isRepeat = false): number {
     const { requests } = this.out;
-    const { slots } = connection;
+    const { slots, protocol, lastCommand } = connection;
+    let tag = requests.tag[row]!;
+    if (protocol.resp === null)
+      tag = isRepeat ? lastCommand : this.#native.describe(connection, row);
     const slot = slots.push(
       requests.seq[row]!,
       requests.command[row]!,

@@ -5,19 +5,13 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Directory } from '../../core/protocol/resp/directory.ts';
 import type { Member } from '../../core/types.ts';
+import { namedOf } from '../common.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { forgetAddresses, noteService, receiveCard, sendCards } from './cards.ts';
 import { requestFailover, startFailover } from './failover.ts';
 import { DIRECTORY_TYPE, readMessage, send } from './messages.ts';
 import { advancePolls, killOwn, ownList, receiveAnswer } from './polls.ts';
-import {
-  namedOf,
-  placeOf,
-  reachableLeader,
-  reachesQuorums,
-  storesOf,
-  topologyOf,
-} from './topology.ts';
+import { placeOf, reachableLeader, reachesQuorums, storesOf, topologyOf } from './topology.ts';
 import type { DirectoryView } from './view.ts';
 
 const SWITCH_MASTER = latin1Bytes('+switch-master');

@@ -9,7 +9,6 @@
 
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { classesText } from '../../core/event-classes.ts';
-import { NAMED_BEFORE, type NamedSettings } from '../../core/named-settings.ts';
 import type { Place, Topology } from '../../core/protocol/resp/directory.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -17,16 +16,12 @@ import { clientAddressOf } from '../../core/roster/record.ts';
 import type { Stores } from '../../core/setting-stores.ts';
 import { isLive } from '../../core/swim/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import { notificationClasses } from '../feeds/entries.ts';
 import { listMembers } from '../membership/changes.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { redirectAddress } from '../requests/redirect-address.ts';
 import type { DirectoryView, LivenessView, StoresView } from './view.ts';
-
-export const namedOf = (node: CommonView): NamedSettings =>
-  findGroup(node, CATALOG_GROUP)?.store.settings?.named ?? NAMED_BEFORE;
 
 /** The stores of the cluster's settings, as this node has applied them. Null: it has none yet. */
 export function storesOf(node: StoresView): Stores | null {

@@ -19,6 +19,7 @@ import { OPERATION } from '../../core/types.ts';
 import { isClosing } from '../common.ts';
 import { execute } from '../forwarding/to-leader.ts';
 import type { Requester } from '../requester.ts';
+import { OWN_ID } from '../requests/replies.ts';
 import { errorOfRefusal } from './errors.ts';
 import { type Done, type Outcome, storeOf } from './state.ts';
 import type { EtcdView } from './view.ts';
@@ -43,7 +44,7 @@ interface Write {
 export class Writes implements Requester {
   /** This requester counts as a native client whose connection has closed. */
   readonly kind = 'client';
-  readonly id = -1;
+  readonly id = OWN_ID;
   readonly origin = null;
   readonly retries = 'always';
   /** The memory of all unanswered writes. */

@@ -145,13 +145,11 @@ function queryProgress(node: ForwardingView, route: Route, stream: ForwardStream
   node.peers!.send(stream.leader, message, [head]);
 }
 
-/** When the next progress query is due. At once if waiting requests can be routed again. */
-export function forwardDeadline(node: ForwardingView, canRouteParked: boolean): number {
-  const isDue = node.heldPublishes.isDue || node.planner.hasParkedParts;
-  let deadline = isDue ? node.now : Number.POSITIVE_INFINITY;
+/** When the next progress query is due, or another timer of a stream. */
+export function forwardDeadline(node: ForwardingView): number {
+  let deadline = Number.POSITIVE_INFINITY;
   for (const route of node.routes) {
-    const { stream, parked } = route.routing;
-    if (parked.length > 0 && canRouteParked) return node.now;
+    const { stream } = route.routing;
     if (stream === null) continue;
     if (stream.replyDueAt > node.now) deadline = Math.min(deadline, stream.replyDueAt);
     else if (areOutcomesKnown(route, stream)) return node.now;

@@ -27,7 +27,7 @@ import { type Origin, readOrigins } from '../../core/forward/origins.ts';
 import { isAboutToStop } from '../common.ts';
 import type { Rows } from '../group-state/batch.ts';
 import type { ForwardStream, Outstanding } from '../group-state/forward-stream.ts';
-import { parkFirst } from '../requests/park.ts';
+import { parkFirst } from '../requests/queues.ts';
 import type { Answering } from '../requests/replies.ts';
 import { endUnknown, refuseOne } from '../requests/replies.ts';
 import { type Route, termOf } from '../route.ts';

@@ -3,9 +3,8 @@
  * then answer everything that the leader could.
  *
  * 1. A connection's requests to one group run in order. So its later reads are retried too, and
- *    their first results are ignored. There is no retry if a write of the connection follows, if
- *    a later request of it is parked, or if a later batch was already answered: the read would see
- *    too much.
+ *    their first results are ignored. There is no retry if a write of the connection follows, or
+ *    if a later batch was already answered: the read would see too much.
  * 2. A read is retried only if an earlier value did fit. Each round answers a request, so the
  *    retries end.
  * 3. A client with a full turn's worth of unsent replies is refused, as it would be on the leader.
@@ -16,7 +15,7 @@ import { isRead } from '../../core/types.ts';
 import type { RoutedRequest, Rows } from '../group-state/batch.ts';
 import type { Outstanding } from '../group-state/forward-stream.ts';
 import type { Requester } from '../requester.ts';
-import { park } from '../requests/park.ts';
+import { parkFirst } from '../requests/queues.ts';
 import { wholeOf } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import type { ForwardingView } from './view.ts';
@@ -44,14 +43,13 @@ export function retryReads(
   if ((route.replica?.store.paused ?? null) !== null) stream.readsFromLog = false;
   const later = outstanding.filter(({ sequence }) => sequence > batch.sequence);
   if (later.length < nextSequence - 1 - batch.sequence) return;
-  const parked = new Set(route.routing.parked.map(({ requester }) => wholeOf(requester)));
   const reads: ForwardedRequest[] = [];
   /** For each requester, the position in `reads` of its first read to retry. */
   const first = new Map<Requester, number>();
   for (const forwarded of requestsOf([batch, ...later])) {
     const { operation } = forwarded.request;
     const requester = wholeOf(forwarded.request.requester);
-    if (!isRead(operation) || parked.has(requester)) {
+    if (!isRead(operation)) {
       first.delete(requester);
       continue;
     }
@@ -60,11 +58,13 @@ export function retryReads(
       first.set(requester, reads.length);
     if (first.has(requester)) reads.push(forwarded);
   }
+  const retried = [];
   for (const [at, { rows, row, request }] of reads.entries()) {
     if (at < (first.get(wholeOf(request.requester)) ?? reads.length)) continue;
     rows.slot[row] = RETRIED;
-    park(node, route, request);
+    retried.push({ request, since: node.now });
   }
+  parkFirst(node, route, retried);
 }
 
 function isReading({ connections, config }: ForwardingView, requester: Requester): boolean {

@@ -17,8 +17,8 @@ export type ExecuteView = Pick<ForwardingFields, 'streams'> &
 
 export type ForwardingView = ForwardingFields &
   Pick<SharedFields, 'previousTurnAt'> &
-  Pick<RequestsFields, 'heldPublishes' | 'scriptCosts'> &
-  Pick<SpreadingFields, 'forwarded' | 'planner'> &
+  Pick<RequestsFields, 'scriptCosts'> &
+  Pick<SpreadingFields, 'forwarded'> &
   Pick<ProposalsFields, 'throttle'> &
   StoreJobView &
   ReadIndexView &

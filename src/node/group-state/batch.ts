@@ -10,6 +10,7 @@
 import { BytePool } from '../../base/byte-pool.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { clearList } from '../../base/lists.ts';
+import { operationAt } from '../../core/command.ts';
 import type { ReadBatch } from '../../core/engine/state.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import {
@@ -37,6 +38,14 @@ export interface RoutedRequest {
   at: number;
   bytes: number;
 }
+
+/** The request whose command is all of `source`. */
+export const requestOf = (
+  requester: Requester,
+  slot: number,
+  source: Uint8Array,
+  operation = operationAt(source, 0),
+): RoutedRequest => ({ requester, slot, operation, source, at: 0, bytes: source.length });
 
 /** A copy of the request's command. */
 export const commandOf = ({ source, at, bytes }: RoutedRequest): Uint8Array =>

@@ -24,7 +24,7 @@ import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import { stepGossip } from '../membership/gossip.ts';
 import { endThrottle } from '../proposals/throttle.ts';
 import type { Requester } from '../requester.ts';
-import { refuseParked } from '../requests/park.ts';
+import { refuseAllWaiting } from '../requests/queues.ts';
 import { leaderOf } from '../route.ts';
 import type { LifecycleView } from './view.ts';
 
@@ -68,8 +68,9 @@ export function continueStopping(node: LifecycleView): void {
     intake.servesRedis = false;
     stopping.refuseUntil = millis(Math.min(stopping.refuseUntil!, node.now + REFUSE_MS));
   }
-  if (isAboutToStop(node)) refuseParked(node);
-  else if (!intake.servesRedis) refuseParked(node, (it) => mayHaveRunInPart(node, it.requester));
+  if (isAboutToStop(node)) refuseAllWaiting(node);
+  else if (!intake.servesRedis)
+    refuseAllWaiting(node, ({ request }) => !mayHaveRunInPart(node, request.requester));
   const refuseUntil = stopping.refuseUntil!;
   // A booting node has refused its clients all along, so it closes them at once.
   if (node.phase === 'serving' && node.now < refuseUntil) node.connections.closeIdle(node.now);

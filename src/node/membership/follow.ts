@@ -11,7 +11,7 @@ import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts'
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Standing } from '../cluster/roster.ts';
 import { findGroup } from '../common.ts';
-import { refuseParked } from '../requests/park.ts';
+import { refuseAllWaiting } from '../requests/queues.ts';
 import { claimant } from './callers.ts';
 import { gossipPeers, stepGossip } from './gossip.ts';
 import type { MembershipView } from './view.ts';
@@ -72,7 +72,7 @@ function standingOf(node: MembershipView): Standing {
 export function updateStanding(node: MembershipView): void {
   const { roster } = node;
   roster.standing = standingOf(node);
-  if (roster.standing !== 'member') refuseParked(node);
+  if (roster.standing !== 'member') refuseAllWaiting(node);
   if (roster.standing !== 'removed') return;
   if (node.memberWatch.removedAt === null) {
     for (const connection of node.connections.all()) node.connections.dismiss(connection);

@@ -15,7 +15,7 @@ import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
 import { PRESENT_TIMEOUTS, presenceOf } from '../membership/hosts.ts';
-import { refuseParkedOf } from '../requests/park.ts';
+import { refuseWaiting } from '../requests/queues.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import type { PlacementView } from './view.ts';
 
@@ -29,7 +29,9 @@ export function watchQuorums(node: PlacementView): void {
     const isOverdue = leaderlessMs >= PRESENT_TIMEOUTS * config.electionTimeoutMs;
     const missing = isOverdue ? missingVoters(node, route) : [];
     routing.lostQuorum = missing.length === 0 ? null : describe(route, missing);
-    if (routing.lostQuorum !== null) refuseParkedOf(route, 'NO_LEADER', routing.lostQuorum);
+    if (routing.lostQuorum === null) continue;
+    const failure = { code: 'NO_LEADER', detail: routing.lostQuorum } as const;
+    refuseWaiting(node, route, failure, ({ parkedAt }) => parkedAt !== null);
   }
 }
 

@@ -19,7 +19,8 @@ import { COUNTED, ROW_HEAD_BYTES, SubscriberCounts } from '../../core/features/p
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import { TX_BYTES_MAX } from '../../core/transaction.ts';
-import { CATALOG_GROUP, KEY_BYTES_MAX } from '../../core/types.ts';
+import { CATALOG_GROUP, isCommandList, KEY_BYTES_MAX } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
 import { type CommonView, findGroup } from '../common.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
@@ -33,11 +34,18 @@ const FEW_BYTES = 512;
 const SCRIPT_NAMES = new Set('eval eval_ro evalsha evalsha_ro fcall fcall_ro exec'.split(' '));
 const COMMAND_NAMES = ['PUBLISH', 'SPUBLISH', 'PUBSUB'];
 
-/** Whether a Redis client's request with this tag may run a script. */
-export const isScriptTag = ({ connections }: CommonView, tag: number): boolean =>
-  SCRIPT_NAMES.has(connections.out.call.activity.counts.commands[tag & TAG.NUMBER]!.name);
+/** Whether the request may run a script. The tag in the slot of a Redis client's request names its command. */
+export function mayRunScript(
+  node: CommonView,
+  { protocol, slots }: Connection,
+  request: RoutedRequest,
+) {
+  const { commands } = node.connections.out.call.activity.counts;
+  const { name } = commands[slots.tag[slots.at(request.slot)]! & TAG.NUMBER]!;
+  return isCommandList(request.operation) && (protocol.resp === null || SCRIPT_NAMES.has(name));
+}
 
-/** `request` has commands as their words. Returns it with the counts, or as it is. Null: they do not fit into it. */
+/** `request` has commands as their words. Returns it with the counts, or as it is. If they do not fit, it is refused and the result is null. */
 export function withSubscriberCounts(
   node: CountingView,
   route: Route,
@@ -54,7 +62,10 @@ export function withSubscriberCounts(
   readCommand(source, at, at + bytes, head);
   const payload = source.subarray(head.valueAt, head.valueAt + head.valueBytes);
   const condition = { database: 0, kind: CONDITION_KIND.SUBSCRIBERS, revision: 0, key };
-  if (payload.length + CONDITION_BYTES + key.length > TX_BYTES_MAX) return null;
+  if (payload.length + CONDITION_BYTES + key.length > TX_BYTES_MAX) {
+    request.requester.refuse(request.slot, 'TRANSACTION_TOO_LARGE');
+    return null;
+  }
   const { operation, flags, database } = head;
   const fields = (flags & COMMAND_FLAG.SESSION) === 0 ? { operation, flags, database } : head;
   const value = withCondition(payload, condition);

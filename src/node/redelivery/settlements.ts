@@ -25,8 +25,9 @@ import {
 import { RespReader, textOf } from '../../core/protocol/resp/client.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
-import { execute, hasLeader } from '../forwarding/to-leader.ts';
+import { execute, sendsAtOnce } from '../forwarding/to-leader.ts';
 import type { Requester } from '../requester.ts';
+import { OWN_ID } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import type { Pop } from './state.ts';
 import type { RedeliveryView } from './view.ts';
@@ -52,7 +53,7 @@ function firstOf(pops: ReadonlySet<Pop>): Pop[] {
 export class Settlements implements Requester {
   /** It counts as a native client whose connection has closed. */
   readonly kind = 'client';
-  readonly id = -1;
+  readonly id = OWN_ID;
   readonly origin = null;
   readonly isForMany = true;
   sendAt: number = NEVER;
@@ -142,7 +143,7 @@ export class Settlements implements Requester {
     this.sendAt = NEVER;
     this.#wantedAt = NEVER;
     if (this.isEmpty && this.#renewals.size === 0) return;
-    if (route.routing.parked.length > 0 || !hasLeader(node, route)) {
+    if (!sendsAtOnce(node, route)) {
       this.#pause(node.config.heartbeatMs / 4);
       return;
     }

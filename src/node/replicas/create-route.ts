@@ -7,7 +7,8 @@ import { KeptResults } from '../group-state/kept-results.ts';
 import type { Route, Routing } from '../route.ts';
 
 const newRouting = (): Routing => ({
-  parked: [],
+  queues: new Map(),
+  parkedCount: 0,
   parkedBytes: 0,
   leaderlessSince: null,
   lostQuorum: null,

@@ -19,7 +19,7 @@ import { countedBytes } from '../../core/engine/quota/margins.ts';
 import { evictionOf } from '../../core/features/eviction/public.ts';
 import { heldPopsOf } from '../../core/features/redelivery/public.ts';
 import { maxMemoryShare } from '../../core/settings.ts';
-import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
+import { CATALOG_GROUP, OPERATION, type Settings } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
@@ -67,9 +67,10 @@ export function watchRoomForRecords({ groups, connections }: CommonView): void {
   }
 }
 
-/** `request` has the operation COMMANDS. */
+/** Sets the flag AFTER_POP in the request if it is a worker's write. */
 export function markIfAfterPop(node: RequestsView, connection: Connection, request: RoutedRequest) {
-  const { source, at, bytes } = request;
+  const { source, at, bytes, operation } = request;
+  if (operation !== OPERATION.COMMANDS) return;
   const host = connection.protocol.resp === null ? null : node.connections.workers.find(connection);
   if (host === null || bytes > REQUEST_BYTES_MAX) return;
   const { summary } = node;

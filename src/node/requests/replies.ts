@@ -13,7 +13,9 @@ import { notePart, readStopwatch } from '../metrics/stages.ts';
 import type { Requester } from '../requester.ts';
 import type { RefusalView, RequestsView, StoreJobView } from './view.ts';
 
-/** The id of a requester that works for no connection, and is asked for nothing. */
+/** The id of the requesters that send the node's own requests, such as those for etcd's API. */
+export const OWN_ID = -1;
+/** The id of the requesters whose outcome nobody is told (spreading/spread.ts). */
 export const ERRAND_ID = -2;
 
 /** The requester whose connection orders this one's requests. */

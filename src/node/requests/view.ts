@@ -3,7 +3,6 @@ import type { Budget } from '../../core/budget/budget.ts';
 import type { StoreOut } from '../../core/engine/state.ts';
 import type { CommonView, SharedFields } from '../common.ts';
 import type { TimingView } from '../metrics/view.ts';
-import type { HeldPublishes } from './held-publishes.ts';
 import type { RequestTimeout } from './request-timeout.ts';
 import type { RunningEntry } from './running-entry.ts';
 import type { ScriptCosts } from './script-costs.ts';
@@ -22,7 +21,6 @@ export interface RequestsFields {
   /** The job that has stopped at the limit of `storeBudget`, and goes on in a later turn. */
   pausedJob: PausedJob | null;
   readonly running: RunningEntry;
-  readonly heldPublishes: HeldPublishes;
   readonly served: ServedStreams;
 }
 
@@ -31,7 +29,7 @@ export type StoreJobView = Pick<RequestsFields, 'pausedJob' | 'storeOut'> &
   Pick<SharedFields, 'hasGrown' | 'readerGuard'> &
   CommonView;
 
-/** What it takes to refuse the requests and reads that wait. */
-export type RefusalView = Pick<RequestsFields, 'heldPublishes' | 'served'> & CommonView;
+/** What it takes to refuse the reads that wait. */
+export type RefusalView = Pick<RequestsFields, 'served'> & CommonView;
 
 export type RequestsView = RequestsFields & TimingView & StoreJobView;

@@ -1,28 +1,29 @@
 /** Closes the clients that have been idle for longer than the setting `timeout`. */
 import type { Connection } from '../clients/connection.ts';
+import { namedOf } from '../common.ts';
 import { HTTP_ADDRESS } from '../config.ts';
-import { namedOf } from '../directory/topology.ts';
 import type { RoutingView } from './view.ts';
 
-/** The others wait for the next sweep. */
+/** One sweep closes at most this many clients. */
 const CLOSES_MAX = 1000;
 /** A node that was suspended gets this long to read the requests that arrived meanwhile. */
 const WAKING_MS = 1000;
 
 /** Call it after `loans.count`, which adds the reader's answers to each client's activity. */
-export function closeIdleClients(node: RoutingView): void {
+export function closeIdleClients(node: RoutingView, hasWatchers: (id: number) => boolean): void {
   const timeoutMs = 1000 * namedOf(node).timeout;
   if (timeoutMs === 0 || node.now - node.awakeSince < WAKING_MS) return;
   let closes = 0;
   for (const connection of node.connections.all()) {
-    if (node.now - connection.activeAt <= timeoutMs || isSpared(node, connection)) continue;
+    if (node.now - connection.activeAt <= timeoutMs) continue;
+    if (isSpared(node, connection) || hasWatchers(connection.id)) continue;
     node.connections.kill(connection.id, 'idle');
     if (++closes === CLOSES_MAX) return;
   }
 }
 
 /** A client is not idle while it waits for the node. */
-function isSpared({ connections, watch }: RoutingView, connection: Connection): boolean {
+function isSpared({ connections }: RoutingView, connection: Connection): boolean {
   const { id, address, slots, unsent, isPaused, protocol } = connection;
   const { mode, resp, http, login, backlog } = protocol;
   if (address === HTTP_ADDRESS || mode === 'peer') return true;
@@ -32,6 +33,5 @@ function isSpared({ connections, watch }: RoutingView, connection: Connection): 
   if (connection.receipts?.isWaiting === true) return true;
   if (http !== null) return http.dialect.openCalls > 0;
   if (resp !== null && (resp.flow !== 'open' || resp.subscriptions !== null)) return true;
-  const watchers = watch.watchers.outlets.byConnection.get(id)?.watchers.size ?? 0;
-  return watchers > 0 || connections.out.call.activity.monitors.connections.has(id);
+  return connections.out.call.activity.monitors.connections.has(id);
 }

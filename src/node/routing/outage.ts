@@ -9,7 +9,7 @@
  */
 import { NOBODY } from '../../base/units.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
-import { namedOf } from '../directory/topology.ts';
+import { namedOf } from '../common.ts';
 import type { Group } from '../group.ts';
 import type { RoutingView } from './view.ts';
 

@@ -3,7 +3,7 @@
  * slice of the work, so other requests run between two of them.
  *
  * 1. The first attempt goes at once. A short search needs no other.
- * 2. Postponed reads wait in one queue, and only the first few are sent again, at most one in a turn.
+ * 2. A postponed read waits in its connection's queue. Only the node's oldest few are sent again, one in a turn.
  *    So the work that they add to a turn is bounded, and so are the moments that stores keep for them.
  *    A turn's replies wait for its slice. So a turn with other requests has none, unless the last had none.
  * 3. The read's connection sends nothing meanwhile, because the estimate of such a command fills its
@@ -18,7 +18,7 @@
 
 import { putU32 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
-import type { GroupId, LogIndex } from '../../base/units.ts';
+import { type GroupId, type LogIndex, NEVER } from '../../base/units.ts';
 import {
   COMMAND_FLAG,
   encodeCommand,
@@ -29,17 +29,19 @@ import {
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import { isClosing, wake } from '../common.ts';
+import { wake } from '../common.ts';
 import { WAIT_HEARTBEATS } from '../forwarding/follower-reads.ts';
-import type { RoutedRequest } from '../group-state/batch.ts';
+import { type RoutedRequest, requestOf } from '../group-state/batch.ts';
 import type { Requester } from '../requester.ts';
+import { enqueue } from '../requests/queues.ts';
 import { refuseOne } from '../requests/replies.ts';
 import { type Route, servingReplica } from '../route.ts';
+import { dispatch, sideOf } from './dispatch.ts';
 import type { RoutingView } from './view.ts';
 
-/** So many reads of the queue take turns. */
+/** This many of the oldest postponed reads take turns. */
 export const REPEATED_READS_MAX = 4;
-/** Rule 4 applies once the command has begun so often. */
+/** A command that has begun this often runs in one piece (rule 4). */
 export const RUNS_MAX = 8;
 
 const NONE = new Uint8Array(0);
@@ -50,13 +52,13 @@ interface Read {
   readonly route: Route;
   readonly label: Uint8Array;
   readonly payload: Uint8Array;
-  /** How often its command has begun and was postponed. */
+  /** How often the command has begun from the start and was then postponed. */
   runs: number;
   isQueued: boolean;
   isSent: boolean;
-  /** The number of its last repeated attempt among all of this node. */
+  /** The number of the read's last repeated attempt. The node counts those of all reads together. */
   attempt: number;
-  /** The stamp of rule 6, and the time after which the read goes to the leader instead. */
+  /** The stamp that log time must reach (rule 6), and the time after which the read goes to the leader instead. */
   due: { readonly stamp: number; readonly until: number } | null;
 }
 
@@ -69,6 +71,8 @@ export class PostponedReads {
   #labels = 0;
   #attempts = 0;
   #hasYielded = false;
+  /** The read whose next attempt this turn sends. */
+  #chosen: Read | null = null;
 
   /** The first attempt of a client's lone READ_COMMANDS. */
   begin(
@@ -118,32 +122,37 @@ export class PostponedReads {
     });
     const requester = new Attempt(node, read, (hasRun) => this.#postpone(node, read, hasRun));
     read.isSent = true;
-    return { requester, slot: read.slot, operation, source, at: 0, bytes: source.length };
+    return requestOf(requester, read.slot, source, operation);
   }
 
   #postpone(node: RoutingView, read: Read, hasRun: boolean): void {
     read.isSent = false;
     if (hasRun) read.runs++;
-    if (read.isQueued) return;
-    if (this.#bytes + read.payload.length > node.config.waitingBytesMax) {
+    if (!read.isQueued && this.#bytes + read.payload.length > node.config.waitingBytesMax) {
       refuseOne(node, read.connection.requester, read.slot, 'OVERLOADED');
       return;
     }
+    const { route, connection, slot } = read;
+    const request = requestOf(connection.requester, slot, NONE, OPERATION.READ_COMMANDS);
+    const endsAt = (): number => (this.#chosen === read ? 0 : NEVER);
+    const reasons = [{ name: 'next slice', letsOthersPass: false, endsAt }];
+    const resume = (): void => this.#resend(node, read);
+    enqueue(node, route, request, { reasons, resume, side: sideOf(connection, request) });
+    if (read.isQueued) return;
     read.isQueued = true;
-    node.connections.markPostponed(read.connection, read.slot);
+    node.connections.markPostponed(connection, slot);
     this.#bytes += read.payload.length;
     this.queue.push(read);
   }
 
-  /** Whether `resend` has something to do. */
+  /** Whether `chooseNext` has something to do. */
   get isDue(): boolean {
     return this.queue.slice(0, REPEATED_READS_MAX).some((read) => !read.isSent || !isOpen(read));
   }
 
-  resend<Node extends RoutingView>(
-    node: Node,
-    send: (node: Node, route: Route, connection: Connection, request: RoutedRequest) => void,
-  ): void {
+  /** Ends the wait of at most one read (rule 2). Call it before the turn's requests are routed. */
+  chooseNext(node: RoutingView): void {
+    this.#chosen = null;
     this.#dropEnded();
     const { queue } = this;
     const { intake } = node.connections;
@@ -152,20 +161,20 @@ export class PostponedReads {
     const unsent = queue.slice(0, REPEATED_READS_MAX).filter(({ isSent }) => !isSent);
     const [read] = unsent.sort((left, right) => left.attempt - right.attempt);
     if (read === undefined) return;
-    const { connection, route, slot } = read;
-    const group = servingReplica(route);
+    const group = servingReplica(read.route);
     const isApplying = group !== null && group.store.appliedIndex < group.applyThrough;
     this.#hasYielded = !this.#hasYielded && (isApplying || node.connections.out.requests.count > 0);
-    if (this.#hasYielded) return;
+    if (!this.#hasYielded) this.#chosen = read;
+  }
+
+  #resend(node: RoutingView, read: Read): void {
+    const { connection, route, slot } = read;
+    const group = servingReplica(route);
+    this.#chosen = null;
     read.attempt = ++this.#attempts;
     const store = group?.rebuild === null ? group.store : null;
     const hasBegun = store?.hooks.postponed?.has(read.label) === true;
-    if (node.phase !== 'serving' || isClosing(node.stopping)) {
-      refuseOne(node, connection.requester, slot, 'UNAVAILABLE');
-    } else if (
-      hasBegun ||
-      (store !== null && read.due !== null && store.logTime >= read.due.stamp)
-    ) {
+    if (hasBegun || (store !== null && read.due !== null && store.logTime >= read.due.stamp)) {
       const { requester, source, bytes } = this.#attempt(node, read, hasBegun);
       wake(node, group!);
       group!.batch.staleReads.append(source, 0, bytes, 0);
@@ -173,7 +182,7 @@ export class PostponedReads {
     } else {
       // A follower begins the search itself, even if the connection's short reads go to the leader.
       connection.forwardsUntil = 0;
-      send(node, route, connection, this.#attempt(node, read));
+      dispatch(node, route, connection, this.#attempt(node, read));
     }
   }
 
@@ -187,7 +196,7 @@ export class PostponedReads {
   }
 }
 
-/** It stands for the client during one attempt. A result may come twice: from the leader and from a log. */
+/** The requester that stands for the client during one attempt. A result may come twice: from the leader and from a log. */
 class Attempt implements Requester {
   readonly kind = 'client';
   readonly origin = null;

@@ -7,7 +7,6 @@
  */
 
 import { millis } from '../../base/units.ts';
-import { sweepDirectory } from '../directory/step.ts';
 import { expireForwards } from '../forwarding/follower.ts';
 import { endImpatientRows, mayStayInDoubt } from '../forwarding/in-doubt.ts';
 import { type Group, isLeading } from '../group.ts';
@@ -15,15 +14,15 @@ import { sampleStatus } from '../metrics/data-figures.ts';
 import { refuseBlockedReads } from '../reads/blocked-reads.ts';
 import { refuseExpiring } from '../reads/expiring-reads.ts';
 import { watchRoomForRecords, watchRoomForWorkers } from '../requests/after-pop.ts';
+import { refuseWaiting } from '../requests/queues.ts';
 import { endUnknown, refuse } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
-import { closeIdleClients } from './idle-clients.ts';
 import type { RoutingView } from './view.ts';
 
 const SWEEP_MS = 100;
 
+/** Call it at `nextSweep`. */
 export function expireRequests(node: RoutingView): void {
-  if (node.phase !== 'serving' || node.now < node.nextSweep) return;
   node.nextSweep = millis(node.now + SWEEP_MS);
   node.requestTimeout.sweep();
   const before = node.now - node.requestTimeout.patienceMs();
@@ -31,9 +30,9 @@ export function expireRequests(node: RoutingView): void {
   const { pausedJob: job } = node;
   if (job !== null && job.since < before && job.group.store.slab.cold.awaited !== null)
     job.timeOut?.();
-  for (const route of node.routes) expireParked(node, route, before);
+  for (const route of node.routes)
+    if (route.routing.parkedCount > 0) expireParked(node, route, before);
   expireForwards(node, before);
-  sweepDirectory(node);
   node.connections.loans.expire(before);
   node.connections.loans.count();
   sampleStatus(node);
@@ -41,7 +40,6 @@ export function expireRequests(node: RoutingView): void {
   watchRoomForRecords(node);
   node.connections.out.call.activity.pause.expire(node.now);
   node.connections.out.call.cursors.expire(node.now);
-  closeIdleClients(node);
   node.connections.admission.closeSilent(node.now);
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);
   node.connections.flow.closeSlowReaders(node.now);
@@ -96,12 +94,9 @@ function expireProposals(node: RoutingView, group: Group, before: number): void 
   }
 }
 
-function expireParked(node: RoutingView, { id, routing }: Route, before: number): void {
-  while (routing.parked.length > 0 && routing.parked[0]!.since < before) {
-    const { requester, slot, command } = routing.parked.shift()!;
-    routing.parkedBytes -= command.length;
-    const { isKnown } = node.connections.logins.users;
-    const detail = isKnown && node.routes.length > 1 ? `group ${id} has no leader` : null;
-    requester.refuse(slot, isKnown ? 'NO_LEADER' : 'UNAVAILABLE', detail);
-  }
+function expireParked(node: RoutingView, route: Route, before: number): void {
+  const { isKnown } = node.connections.logins.users;
+  const detail = isKnown && node.routes.length > 1 ? `group ${route.id} has no leader` : null;
+  const failure = { code: isKnown ? 'NO_LEADER' : 'UNAVAILABLE', detail } as const;
+  refuseWaiting(node, route, failure, ({ parkedAt }) => parkedAt !== null && parkedAt < before);
 }

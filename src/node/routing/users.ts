@@ -34,9 +34,9 @@ import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup, requestHousekeeping } from '../common.ts';
 import { execute } from '../forwarding/to-leader.ts';
 import { type Group, isLeading } from '../group.ts';
-import { entryOf } from '../group-state/batch.ts';
+import { entryOf, requestOf } from '../group-state/batch.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { refuseParked } from '../requests/park.ts';
+import { refuseAllWaiting } from '../requests/queues.ts';
 import { Errand } from '../spreading/spread.ts';
 import type { RoutingView } from './view.ts';
 
@@ -98,7 +98,7 @@ export function invalidateStaleUsers(node: RoutingView): void {
   if (!isGuarded(node.userWatch) || !logins.users.isKnown || knowsUsers(node)) return;
   logins.users.isKnown = false;
   requestHousekeeping(node);
-  if (!mayHoldRequests(node)) refuseParked(node);
+  if (!mayHoldRequests(node)) refuseAllWaiting(node);
 }
 
 /** Whether a node whose users may be stale has had a record of them, and only needs to catch up. */
@@ -133,7 +133,7 @@ export function followUsers(node: RoutingView): void {
   scheduleFirstUsers(node, group);
   if (node.oldLevel.refusesClients) {
     logins.users.isKnown = false;
-    refuseParked(node);
+    refuseAllWaiting(node);
   }
   watch.hasJustLearnt = !logins.users.isKnown && knowsUsers(node);
   logins.users.isKnown ||= watch.hasJustLearnt;
@@ -148,7 +148,7 @@ function loadRevoked(node: RoutingView, { store, raft }: Group): void {
   if (!users.isKnown || raft.leader === NOBODY) {
     users.isKnown = false;
     node.userWatch.closingSince = node.now;
-    refuseParked(node);
+    refuseAllWaiting(node);
   }
   const digests = readRevocations(latin1(record.value)).map(({ digest }) => digest);
   node.userWatch.revoked = { revision: record.revision, digests };
@@ -167,7 +167,7 @@ function loadUsers(node: RoutingView, group: Group): void {
   node.peers!.catalogFlags |= HAS_USERS;
   const { logins } = node.connections;
   const wasCurrent = logins.users.isKnown && raft.leader !== NOBODY;
-  if (!wasCurrent && record.revision !== logins.users.revision) refuseParked(node);
+  if (!wasCurrent && record.revision !== logins.users.revision) refuseAllWaiting(node);
   logins.load(latin1(record.value), record.revision);
 }
 
@@ -237,6 +237,5 @@ export function storeFirstUsers(node: RoutingView): void {
     if (lastIndex(group.raft.log) === before) node.userWatch.seedAt = node.now + SEED_REFUSED_MS;
     return;
   }
-  const request = { requester: new Errand(null), slot: 0, operation, source, at: 0 };
-  execute(node, node.routes[CATALOG_GROUP]!, { ...request, bytes: source.length });
+  execute(node, node.routes[CATALOG_GROUP]!, requestOf(new Errand(), 0, source));
 }

@@ -1,26 +1,47 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 
 import type { Millis } from '../../base/units.ts';
+import type { AskingReply } from '../../core/protocol/resp/directory.ts';
+import type { Connection } from '../clients/connection.ts';
 import type { SharedFields } from '../common.ts';
-import type { DirectoryFields, LivenessView } from '../directory/view.ts';
-import type { ReadIndexView } from '../feeds/view.ts';
-import type { ExecuteView } from '../forwarding/view.ts';
-import type { HostsView } from '../membership/view.ts';
+import type { ForwardingView } from '../forwarding/view.ts';
+import type { RoutedRequest } from '../group-state/batch.ts';
 import type { StatusView } from '../metrics/view.ts';
-import type { OwnEntryView, ProposalsFields } from '../proposals/view.ts';
-import type { CountingView, PubsubFields } from '../pubsub/view.ts';
-import type { RedeliveryFields } from '../redelivery/view.ts';
+import type { OwnEntryView } from '../proposals/view.ts';
 import type { ReplicasFields } from '../replicas/view.ts';
 import type { FreshnessView, ReplicationFields } from '../replication/view.ts';
-import type { RefusalView, RequestsFields, StoreJobView } from '../requests/view.ts';
+import type { RefusalView, RequestsFields } from '../requests/view.ts';
+import type { Reason, Route } from '../route.ts';
 import type { SpreadingFields } from '../spreading/view.ts';
-import type { PrefetchView } from '../values/view.ts';
-import type { ArrivalView } from '../waiters/view.ts';
-import type { WatchFields } from '../watch/view.ts';
 import type { PostponedReads } from './postponed-reads.ts';
 import type { UserWatch } from './users.ts';
 
+/** What routing asks of the features. ../request-features.ts implements it. */
+export interface RequestFeatures<Node> {
+  /**
+   * Returns the request to route, or null if a feature has taken it over. It adds the request's reasons to wait to
+   * `node.reasons`. `route` is null for a request that is split over groups, and `flags` are those of its row.
+   */
+  admit(
+    node: Node,
+    connection: Connection,
+    route: Route | null,
+    request: RoutedRequest,
+    flags: number,
+  ): RoutedRequest | null;
+  /** Takes over a command that the node answers itself once it has asked other nodes. */
+  askPeers(
+    node: Node,
+    connection: Connection,
+    slot: number,
+    asks: NonNullable<AskingReply['asks']>,
+  ): void;
+}
+
 export interface RoutingFields {
+  readonly features: RequestFeatures<this>;
+  /** Why the request that is being routed must wait. It is empty between requests. */
+  readonly reasons: Reason[];
   readonly userWatch: UserWatch;
   readonly postponedReads: PostponedReads;
   /** When timeouts.ts next looks for requests that have timed out. */
@@ -28,25 +49,13 @@ export interface RoutingFields {
 }
 
 export type RoutingView = RoutingFields &
-  Pick<SharedFields, 'cluster' | 'previousTurnAt'> &
-  Pick<RequestsFields, 'running' | 'scriptCosts' | 'storeBudget'> &
-  Pick<SpreadingFields, 'crossings' | 'forwarded' | 'planner'> &
+  Pick<SharedFields, 'cluster'> &
+  Pick<RequestsFields, 'running' | 'storeBudget'> &
+  Pick<SpreadingFields, 'crossings' | 'planner'> &
   Pick<ReplicationFields, 'oldLevel'> &
-  Pick<ProposalsFields, 'throttle'> &
   Pick<ReplicasFields, 'usersLagMsMax'> &
-  Pick<PubsubFields, 'usesPubSub'> &
-  Pick<DirectoryFields, 'directory'> &
-  Pick<WatchFields, 'watch'> &
-  Pick<RedeliveryFields, 'redelivery'> &
-  PrefetchView &
   StatusView &
-  StoreJobView &
   RefusalView &
   FreshnessView &
-  ReadIndexView &
   OwnEntryView &
-  ExecuteView &
-  HostsView &
-  CountingView &
-  LivenessView &
-  ArrivalView;
+  ForwardingView;

@@ -13,7 +13,7 @@ import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
-import { commandOf, type RoutedRequest } from '../group-state/batch.ts';
+import { commandOf, type RoutedRequest, requestOf } from '../group-state/batch.ts';
 import { leaderOf } from '../route.ts';
 import type { Part, Spread } from './spread.ts';
 import type { SpreadingView } from './view.ts';
@@ -54,9 +54,7 @@ function commandToOpen(id: number): Uint8Array {
 
 /** An OPEN_SESSION for a cluster of one group. */
 export function withDrawnId(node: SpreadingView, request: RoutedRequest): RoutedRequest {
-  const { requester, slot, operation } = request;
-  const source = commandToOpen(drawId(node));
-  return { requester, slot, operation, source, at: 0, bytes: source.length };
+  return requestOf(request.requester, request.slot, commandToOpen(drawId(node)));
 }
 
 export class SessionSpread {

@@ -22,8 +22,6 @@ export type Plan = GroupId | Spread | 'CROSSSLOT';
 export class Planner {
   readonly sessions = new SessionSpread();
   readonly scripts = new ScriptSpread();
-  /** The second step of a spread waits for the next turn. */
-  hasParkedParts = false;
   /** The last request publishes, and uses no keys. */
   onlyPublishes = false;
   /** The last request has the source of a script. */

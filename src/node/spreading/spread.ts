@@ -9,16 +9,16 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
-import { operationAt } from '../../core/command.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
 import { isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
-import type { RoutedRequest } from '../group-state/batch.ts';
+import { type RoutedRequest, requestOf } from '../group-state/batch.ts';
 import type { Requester } from '../requester.ts';
-import { park } from '../requests/park.ts';
+import { enqueue } from '../requests/queues.ts';
 import { ERRAND_ID } from '../requests/replies.ts';
+import type { Route } from '../route.ts';
 import { sessionOf } from './group-sessions.ts';
 import type { SpreadingView } from './view.ts';
 
@@ -46,51 +46,28 @@ export interface Spread {
   next?(first: Result): Spread;
 }
 
-/** Routes a part. `Node` is the caller's view of the node, which this folder passes back to it. */
-export type Send<Node = SpreadingView> = (
-  node: Node,
-  group: GroupId,
-  request: RoutedRequest,
-) => void;
+/** Takes a part to its group. */
+export type Send = (route: Route, request: RoutedRequest) => void;
 
-const requestOf = (requester: Requester, slot: number, source: Uint8Array): RoutedRequest => ({
-  requester,
-  slot,
-  operation: operationAt(source, 0),
-  source,
-  at: 0,
-  bytes: source.length,
-});
-
-export function sendParts<Node extends SpreadingView>(
-  node: Node,
-  whole: RoutedRequest,
-  spread: Spread,
-  send: Send<Node>,
-): void {
-  new Outcome(node, whole, spread).send(whole.slot, send);
+export function sendParts(node: SpreadingView, whole: RoutedRequest, spread: Spread, send: Send) {
+  new Outcome(node, whole, spread, send).send(whole.slot);
 }
 
-/** A result may come at any point of a turn. The next turn routes what is parked. */
-const sendLater: Send = (node, group, request) => {
-  park(node, node.routes[group]!, request);
-  node.planner.hasParkedParts = true;
-};
-
-export function sendErrands<Node extends CommonView>(
-  node: Node,
-  whole: Requester | null,
+export function sendErrands(
+  node: CommonView,
+  whole: Requester,
   parts: readonly Part[],
-  send: Send<Node>,
+  send: Send,
 ) {
   for (const { group, command } of parts)
-    send(node, group, requestOf(new Errand(whole), 0, command));
+    send(node.routes[group]!, requestOf(new Errand(whole), 0, command));
 }
 
-class Outcome<Node extends SpreadingView = SpreadingView> {
-  readonly node: Node;
+class Outcome {
+  readonly node: SpreadingView;
   readonly client: Requester;
   spread: Spread;
+  readonly #send: Send;
   readonly #operation: number;
   readonly #session: number;
   #results: (Result | null)[] = [];
@@ -99,7 +76,8 @@ class Outcome<Node extends SpreadingView = SpreadingView> {
   #code: ErrorCode | null = null;
   #detail: string | null = null;
 
-  constructor(node: Node, whole: RoutedRequest, spread: Spread) {
+  constructor(node: SpreadingView, whole: RoutedRequest, spread: Spread, send: Send) {
+    this.#send = send;
     this.node = node;
     this.client = whole.requester;
     this.spread = spread;
@@ -107,13 +85,19 @@ class Outcome<Node extends SpreadingView = SpreadingView> {
     this.#session = sessionOf(whole);
   }
 
-  send(slot: number, send: Send<Node>): void {
+  send(slot: number): void {
     const { parts } = this.spread;
     this.#results = parts.map(() => null);
     this.#open = parts.length;
     for (const [at, { group, command }] of parts.entries()) {
       if (!this.client.isOpen(slot)) return;
-      send(this.node, group, requestOf(new PartRequester(this, at), slot, command));
+      const route = this.node.routes[group]!;
+      const request = requestOf(new PartRequester(this, at), slot, command);
+      const resume = (part: RoutedRequest): void => this.#send(route, part);
+      // The first step may end at any point of a turn, so the next turn sends the second.
+      if (this.#isSecondStep)
+        enqueue(this.node, route, request, { reasons: [], resume, side: null });
+      else resume(request);
     }
   }
 
@@ -153,7 +137,7 @@ class Outcome<Node extends SpreadingView = SpreadingView> {
   #goOn(slot: number, second: Spread): void {
     this.spread = second;
     this.#isSecondStep = true;
-    if (second.parts.length > 0) this.send(slot, sendLater);
+    if (second.parts.length > 0) this.send(slot);
     else this.#deliver(slot, second.merge([]));
   }
 
@@ -233,11 +217,11 @@ export class Errand implements Requester {
   readonly kind = 'client';
   readonly origin = null;
   readonly id = ERRAND_ID;
-  readonly #client: Requester | null;
+  readonly whole: Requester | undefined;
   #isOpen = true;
 
-  constructor(client: Requester | null) {
-    this.#client = client;
+  constructor(client?: Requester) {
+    this.whole = client;
   }
 
   isOpen(): boolean {
@@ -257,11 +241,11 @@ export class Errand implements Requester {
   }
 
   noteEntry(group: GroupId, index: LogIndex): void {
-    this.#client?.noteEntry(group, index);
+    this.whole?.noteEntry(group, index);
   }
 
   noteWrite(group: GroupId, index: LogIndex): void {
-    this.#client?.noteWrite(group, index);
+    this.whole?.noteWrite(group, index);
   }
 
   lastEntry(): LogIndex {

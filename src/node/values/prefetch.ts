@@ -1,7 +1,7 @@
 /**
  * Decides which requests have their cold values read ahead (fetcher.ts), and which wait for that.
  *
- * 1. A client's request waits for its values before it is routed, and other clients go on. The later
+ * 1. A client's request waits for its values in its connection's queue, and other clients go on. The later
  *    requests of its connection wait behind it, and have their values read meanwhile. It also waits for the
  *    first attempt to repair a damaged one (repair.ts).
  * 2. Entries are read ahead while they wait for their commit, and so are the effects of their scripts.
@@ -14,71 +14,63 @@ import { operationAt, sizeAt } from '../../core/command.ts';
 import { ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { forEachEffect } from '../../core/features/scripts/public.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
-import type { Connection } from '../clients/connection.ts';
 import { type Group, isLeading } from '../group.ts';
-import type { RoutedRequest } from '../group-state/batch.ts';
+import { copyOf, type RoutedRequest } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
 import { AWAITED_MS, Fetcher, hasRoomFor, READS_MAX } from './fetcher.ts';
-import type { HeldRequest } from './state.ts';
+import type { Prefetch, ValueWait } from './state.ts';
 import type { PrefetchView } from './view.ts';
 
-/** One turn looks at so many bytes of entries, and then at no further entry. */
+/** A turn stops looking for cold values in entries after this many bytes. */
 const ENTRY_BYTES_MAX = 256 * 1024;
 
 const mayFetch = ({ store, rebuild }: Group): boolean =>
   store.slab.cold.stubs > 0 && store.paused === null && rebuild === null;
 
-/** Returns what the request waits for. A follower reads the values of a write too, because it will apply that. */
-function fetch(node: PrefetchView, { replica: group }: Route, request: RoutedRequest) {
-  if (group === null || !mayFetch(group)) return NOTHING;
-  const { awaited, lacksRoom, damage } = new Fetcher(node, group.store).request(request);
-  return { awaited, isIncomplete: lacksRoom, isRepairing: damage?.isOverdue === false };
+/** Starts the reads of the request's cold values. Returns the reason to wait for them, or null (rule 1). */
+export function awaitValues(node: PrefetchView, route: Route, request: RoutedRequest) {
+  // A follower reads the values of a write too, because it will apply that write.
+  if (route.replica === null || !mayFetch(route.replica)) return null;
+  const fetcher = new Fetcher(node, route.replica.store).request(request);
+  if (fetcher.awaited.length === 0 && !isIncomplete(fetcher)) return null;
+  const wait: ValueWait = {
+    name: 'values',
+    letsOthersPass: false,
+    endsAt: () => (wait.isIncomplete || wait.awaited.some(isRunning) ? wait.until : 0),
+    route,
+    request: copyOf(request),
+    until: node.now + AWAITED_MS,
+    awaited: fetcher.awaited,
+    isIncomplete: isIncomplete(fetcher),
+  };
+  node.values.waits.add(wait);
+  return wait;
 }
 
-const NOTHING = { awaited: [], isIncomplete: false, isRepairing: false };
+const isRunning = ({ isDone }: Prefetch): boolean => !isDone;
+const isIncomplete = ({ lacksRoom, damage }: Fetcher): boolean =>
+  lacksRoom || damage?.isOverdue === false;
 
-/** Rule 1. Returns whether the request waits. */
-export function holdForValues(
-  node: PrefetchView,
-  route: Route,
-  connection: Connection,
-  request: RoutedRequest,
-): boolean {
-  const { held } = node.values;
-  const { awaited, isIncomplete, isRepairing } = fetch(node, route, request);
-  if (awaited.length === 0 && !isIncomplete && !isRepairing && !held.has(connection)) return false;
-  const { source, at, bytes } = request;
-  const copy = { ...request, source: new Uint8Array(source.subarray(at, at + bytes)), at: 0 };
-  if (!held.has(connection)) held.set(connection, []);
-  const until = node.now + AWAITED_MS;
-  held
-    .get(connection)!
-    .push({ route, request: copy, awaited, isIncomplete: isIncomplete || isRepairing, until });
-  return true;
-}
-
-/** Removes and returns the first requests of the connection that need wait no longer. */
-export function takeReady(node: PrefetchView, connection: Connection, takesAll: boolean) {
+/** Looks again for the values that had no room or were damaged, for one unfinished request of each connection. */
+export function followValueWaits(node: PrefetchView): void {
   const { values, now } = node;
-  const queue = values.held.get(connection) ?? [];
-  for (const held of queue) {
-    if (!held.isIncomplete && !held.awaited.some(({ isInvalid }) => isInvalid)) continue;
-    const { awaited, isIncomplete, isRepairing } = fetch(node, held.route, held.request);
-    held.awaited = awaited;
-    held.isIncomplete = isIncomplete || isRepairing;
-    if (isRepairing && held.request.requester.isOpen(held.request.slot))
-      held.until = now + AWAITED_MS;
-    if (held.isIncomplete) break;
+  const stuck = new Set<number>();
+  for (const wait of values.waits) {
+    const { route, request, awaited } = wait;
+    const mustLook = wait.isIncomplete || awaited.some(({ isInvalid }) => isInvalid);
+    if (mustLook && !stuck.has(request.requester.id)) {
+      const group = route.replica !== null && mayFetch(route.replica) ? route.replica : null;
+      const fetcher = group && new Fetcher(node, group.store).request(request);
+      wait.awaited = fetcher?.awaited ?? [];
+      wait.isIncomplete = fetcher !== null && isIncomplete(fetcher);
+      if (wait.isIncomplete) stuck.add(request.requester.id);
+      if (fetcher?.damage?.isOverdue === false) wait.until = now + AWAITED_MS;
+    } else if (mustLook) continue;
+    if (wait.endsAt() <= now || !request.requester.isOpen(request.slot)) values.waits.delete(wait);
   }
-  const waits = ({ until, isIncomplete, awaited }: HeldRequest): boolean =>
-    now < until && (isIncomplete || awaited.some(({ isDone }) => !isDone));
-  const count = takesAll ? -1 : queue.findIndex(waits);
-  if (count >= 0) return queue.splice(0, count);
-  values.held.delete(connection);
-  return queue;
 }
 
-/** Rules 2 and 3. Call it before the turn applies entries. */
+/** Starts the reads that logged entries and forwarded reads will need (rules 2 and 3). Call it before the turn applies entries. */
 export function prefetchLogged(node: PrefetchView): void {
   hasRoomFor(node, 0);
   for (const group of node.awake) {

@@ -11,10 +11,9 @@ import type { StoreState } from '../../core/engine/state.ts';
 import type { Verdict } from '../../core/repair/codec.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { SnapshotFile } from '../../core/snapshots/work.ts';
-import type { Connection } from '../clients/connection.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';
 import { Summary } from '../requests/summary.ts';
-import type { Route } from '../route.ts';
+import type { Reason, Route } from '../route.ts';
 
 /** A read of one stored item ahead of its request (fetcher.ts). */
 export interface Prefetch {
@@ -30,10 +29,11 @@ export interface Prefetch {
   entryIndex: number;
 }
 
-/** A request that waits for its values or behind one that does, at most `until` then. */
-export interface HeldRequest {
+/** A request's wait for its cold values (prefetch.ts). */
+export interface ValueWait extends Reason {
   readonly route: Route;
   readonly request: RoutedRequest;
+  /** The request goes on at this time, even without its values. */
   until: number;
   awaited: readonly Prefetch[];
   /** Some of its reads have not been started, or one of its values is being repaired. */
@@ -161,6 +161,6 @@ export class ValueWork {
   readonly cellsAhead = new WeakMap<StoreState, CellsAhead>();
   /** The database of the last script. The effects of a script do not name theirs. */
   scriptDatabase = 0;
-  /** No list is empty. The limit on a connection's open requests bounds each. */
-  readonly held = new Map<Connection, HeldRequest[]>();
+  /** The waits of requests for their values that have not ended, oldest first. */
+  readonly waits = new Set<ValueWait>();
 }

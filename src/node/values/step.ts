@@ -52,7 +52,7 @@ export function moveValues(node: ValuesView): void {
   if (values.tasks.length > 0) resumeTasks(node, isSlice);
   values.isUrgent = false;
   const hasWork =
-    values.tasks.length + values.heldLoads.length + values.held.size + values.prefetchedBytes > 0;
+    values.tasks.length + values.heldLoads.length + values.waits.size + values.prefetchedBytes > 0;
   if (!hasWork && !isInUse(node)) memory.spill = 'off';
   else if (node.failure === null) {
     const replicas = [
@@ -172,7 +172,5 @@ export function paceLoad(node: ValuesView, group: number, completion: DiskComple
 
 /** When the work on values needs its next turn, even if the node is idle. */
 export function valuesDeadline({ values, now }: ValuesView): number {
-  let earliest = values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt);
-  for (const [first] of values.held.values()) earliest = Math.min(earliest, first!.until);
-  return earliest;
+  return values.isUrgent ? now : Math.max(values.sliceAt, values.reviewAt);
 }

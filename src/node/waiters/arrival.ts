@@ -3,9 +3,9 @@
 import { equalRanges } from '../../base/copy.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { TYPE } from '../../core/commands/collection.ts';
-import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { Wait } from '../../core/protocol/resp/waits.ts';
 import type { Connection } from '../clients/connection.ts';
+import { SEVERAL } from '../clients/slots.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
 import type { Queue } from './queues.ts';
@@ -17,31 +17,26 @@ const KEYS_MAX = 10_000;
 /** A connection keeps its last wait for the next one, unless the command is longer than this. */
 const KEPT_BYTES_MAX = 512;
 
-/** `flags` are those of a row. The wait belongs to the only one with BLOCKS. */
-export function takeWait({ protocol: { resp } }: Connection, flags: number): Wait | null {
-  if (resp === null || (flags & RESP_FLAG.BLOCKS) === 0) return null;
-  const { wait } = resp;
-  resp.wait = null;
-  return wait;
-}
-
+/** Takes the request over. It returns null, because routing has nothing left to send. */
 export function addWaiter(
   node: ArrivalView,
   connection: Connection,
   wait: Wait,
   { requester, slot, source, at, bytes }: RoutedRequest,
-): void {
+): null {
   const { waiters } = node;
+  const resp = connection.protocol.resp!;
+  resp.wait = null;
+  connection.slots.group[connection.slots.at(slot)] = SEVERAL;
   const total = waiters.bytes + waiters.returns.bytes + bytesOf(wait, bytes);
   const isTooLarge = wait.to - wait.from > KEYS_MAX;
   if (isTooLarge || total > node.config.waitingBytesMax) {
     refuseOne(node, requester, slot, isTooLarge ? 'TRANSACTION_TOO_LARGE' : 'OVERLOADED');
-    return;
+    return null;
   }
   const view = newCommandView();
   readCommand(source, at, at + bytes, view);
   const { valueAt, valueBytes } = view;
-  const resp = connection.protocol.resp!;
   // The same words make another payload after SELECT or HELLO.
   const kept = resp.lastWait?.payload;
   const isSame = kept?.length === valueBytes && equalRanges(kept, 0, source, valueAt, valueBytes);
@@ -56,9 +51,10 @@ export function addWaiter(
   waiters.all.add(waiter);
   waiters.arrived.add(waiter);
   waiters.bytes += waiter.bytes;
+  return null;
 }
 
-/** The earlier requests of its connection are answered. */
+/** A blocking command starts once the earlier requests of its connection are answered. */
 export const mayStart = ({ connection, slot }: Waiter): boolean => connection.slots.head >= slot;
 
 export function start(node: WaitersView, waiter: Waiter): void {

@@ -9,7 +9,7 @@ import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { endAttempt } from '../redelivery/attempts.ts';
 import { beginPop, noteWords } from '../redelivery/tickets.ts';
-import { lostQuorumOf } from '../requests/park.ts';
+import { lostQuorumOf } from '../requests/queues.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
 import { deliver, fail, hasClient } from './replies.ts';

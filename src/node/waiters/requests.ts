@@ -22,12 +22,13 @@ import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { wake } from '../common.ts';
 import { isFollowed, wantReports } from '../feeds/progress.ts';
 import { forEachLabel, readResults } from '../feeds/report.ts';
-import { execute, hasLeader } from '../forwarding/to-leader.ts';
+import { execute, sendsAtOnce } from '../forwarding/to-leader.ts';
 import type { Group } from '../group.ts';
 import { KIND } from '../group-state/feed.ts';
 import type { Pop } from '../redelivery/state.ts';
 import { keyOf } from '../redelivery/tickets.ts';
 import type { Requester } from '../requester.ts';
+import { OWN_ID } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import type { WaitersView } from './view.ts';
 
@@ -72,7 +73,7 @@ interface Lost {
 export function maySend(node: WaitersView, route: Route): boolean {
   wantReports(node, route, KIND.CHANGES);
   const isReported = route.id === CATALOG_GROUP || isFollowed(route, KIND.CHANGES);
-  return isReported && route.routing.parked.length === 0 && hasLeader(node, route);
+  return isReported && sendsAtOnce(node, route);
 }
 
 const COMMAND_POOL_BYTES = 16 * 1024;
@@ -81,7 +82,7 @@ const NOTHING = encodeCommandList([{ words: ['EXISTS', ''] }]);
 export class Requests implements Requester {
   /** It counts as a native client whose connection has closed. */
   readonly kind = 'client';
-  readonly id = -1;
+  readonly id = OWN_ID;
   readonly origin = null;
   readonly isForMany = true;
   readonly retries = 'with several groups';

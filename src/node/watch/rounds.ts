@@ -12,7 +12,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { Barrier } from '../feeds/barrier.ts';
 import { isInHistory, isLeaderless } from '../feeds/progress.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
-import { lostQuorumOf } from '../requests/park.ts';
+import { lostQuorumOf } from '../requests/queues.ts';
 import type { Route } from '../route.ts';
 import { endCompacted, endWatcher, pushCursor } from './pushes.ts';
 import { faultOfRoute, routesOf } from './scopes.ts';

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { attempt } from '../base/attempt.ts';
 import { locateValue, valueText } from '../core/engine/cold/damage.ts';
-import { exportSnapshot } from '../core/engine/cold/export.ts';
+import { makeBlock, planExport } from '../core/engine/cold/export.ts';
 import { Batch, gather } from '../core/engine/cold/spill.ts';
 import { Sweep } from '../core/engine/cold/sweep.ts';
 import { idOfRecord, type ValueId } from '../core/engine/cold/value-id.ts';
@@ -142,18 +142,18 @@ export class ReplicaValues {
   /** The full snapshot that the slices of a snapshot with stubs stand for. */
   *exported(nextSlice: (bytesMax: number) => Uint8Array): Generator<Uint8Array> {
     const { group } = this.#state.config;
-    const steps = exportSnapshot({ group, file: '', contentAt: 0, pieceBytes: PIECE_BYTES });
+    const steps = planExport(group, { file: '', offset: 0, length: PIECE_BYTES });
     let step = steps.next();
     while (step.done !== true) {
       const { value } = step;
-      if (value.kind === 'read') {
-        step = steps.next(value.file === '' ? nextSlice(value.length) : this.#read(value));
-      } else {
-        yield value.bytes;
-        step = steps.next(value.bytes);
+      if (value.kind === 'block') {
+        const bytes = value.bytes ?? makeBlock(value.block, this.#read(value.block.source));
+        if (bytes === null) throw this.faultOf(value.block.source.file);
+        yield bytes;
       }
+      step = value.kind === 'read' ? steps.next(nextSlice(value.length)) : steps.next();
     }
-    if (step.value !== null) throw this.faultOf(step.value);
+    if (!step.value) throw this.faultOf('');
   }
 
   /** The error for a store that needs this damaged value. */

@@ -91,6 +91,10 @@ export function patchCrc32c(
   return (crc ^ difference) >>> 0;
 }
 
+/** The CRC of two messages one after the other, from the CRC of each. */
+export const joinCrc32c = (first: number, second: number, secondBytes: number): number =>
+  patchCrc32c(second, 0, first, secondBytes);
+
 /** The product of two polynomials modulo POLYNOMIAL. Bit 31 is the coefficient of x^0. */
 function multiply(left: number, right: number): number {
   let product = 0;

@@ -56,7 +56,7 @@ describe('a sync that failed', () => {
     }
   });
 
-  test.each(['x.tmp', 'x.export', 'x.values'])('excludes a write to %s on a full disk', (file) => {
+  test.each(['x.tmp', 'x.values'])('excludes a write to %s on a full disk', (file) => {
     const write = { kind: 'write', file, offset: 0, parts: [], sync: true } as const;
     const { complete, hear, turn } = setup();
     complete(write, 'ENOSPC');

@@ -3,7 +3,7 @@
  *
  * 1. A node fails in the turn in which it learns of a failed sync. The disk's content is then
  *    unknown, so the node neither retries nor waits. Exception: on a full disk it may abandon a
- *    temporary file, an export or a batch of values, because nothing depends on those bytes yet.
+ *    temporary file or a batch of values, because nothing depends on those bytes yet.
  * 2. A failed disk stays down until the process ends (src/node/charts/supervision.ts).
  * 3. A disk that is down gets no write and no sync.
  * 4. A file is renamed only after its content is synced (effect-order).
@@ -88,9 +88,7 @@ export class SyncSafetyCheck {
 /** Whether a failed operation was a sync that the node may depend on. */
 function isLost(operation: DiskOperation, code: DiskCode | null): boolean {
   const isAbandoned =
-    code === 'ENOSPC' &&
-    operation.kind === 'write' &&
-    /\.(tmp|export|values)$/.test(operation.file);
+    code === 'ENOSPC' && operation.kind === 'write' && /\.(tmp|values)$/.test(operation.file);
   return isSync(operation) && !isAbandoned;
 }
 

@@ -1,10 +1,25 @@
 /** Values leave memory for files, and those files meet crashes, new members, damage and full disks. */
 import { expect, test } from 'vitest';
-import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
+import { concatBytes, equalBytes } from '../../../src/base/bytes.ts';
+import { crc32c } from '../../../src/base/crc32c.ts';
+import { readHeader } from '../../../src/core/snapshots/file-format.ts';
+import { fullFileOf, SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
-import { addCold, diskBytes, expectJobs, JOBS, jobOf, useAt, withBacklog } from './backlog.ts';
+import {
+  addCold,
+  damage,
+  diskBytes,
+  expectJobs,
+  JOBS,
+  jobOf,
+  useAt,
+  withBacklog,
+} from './backlog.ts';
+
+const exportsAt = (scenario: Scenario, id: number) =>
+  scenario.replica(id)!.files.files.flatMap(({ exported }) => exported ?? []);
 
 test('a snapshot names the value files, and a node starts from both after a power cut', () => {
   const { scenario, redis } = withBacklog(1);
@@ -36,12 +51,12 @@ test('an empty node catches up from an export, and spills it as it loads', () =>
   scenario.takeFirstSnapshot(leader);
   const follower = scenario.follower();
   scenario.replaceDisk(follower);
-  scenario.until(() => scenario.files(leader, '.export').length > 0);
+  scenario.until(() => exportsAt(scenario, leader).length > 0);
   scenario.converge();
   scenario.until(() => useAt(scenario, follower).coldValues === JOBS);
   // The leader's export and the follower's full snapshot both go.
   const isSmall = ({ file }: { file: { size(): number } }) => file.size() < (JOBS * 600) / 4;
-  scenario.until(() => scenario.files(leader, '.export').length === 0);
+  scenario.until(() => exportsAt(scenario, leader).length === 0);
   scenario.until(() => scenario.files(follower, '.snapshot').every(isSmall));
   scenario.transfer(leader, follower);
   scenario.until(() => scenario.leader() === follower);
@@ -55,9 +70,7 @@ test('a leader exports nothing for a member that is down', () => {
   scenario.pass(1_000);
   redis.ask('SET a 1', 'SET b 2');
   scenario.takeFirstSnapshot(leader);
-  expect(scenario.wait(() => scenario.files(leader, '.export').length > 0, { ms: 8_000 })).toBe(
-    false,
-  );
+  expect(scenario.wait(() => exportsAt(scenario, leader).length > 0, { ms: 8_000 })).toBe(false);
   scenario.finish();
 });
 
@@ -79,9 +92,10 @@ test('an export outlasts a slow transfer, also if slices are rarer than its time
   scenario.takeFirstSnapshot(leader);
   scenario.replaceDisk(follower);
   scenario.until(() => (scenario.replica(follower)?.files.receiving?.acceptedBytes ?? 0) > 0);
+  const [first] = exportsAt(scenario, leader);
   scenario.stallDisk(follower, 1_500);
   scenario.until(() => scenario.replica(follower)!.install.lastIndex > 0);
-  expect(scenario.state(leader).values.exportCount).toBe(1);
+  expect(exportsAt(scenario, leader)[0]).toBe(first);
   scenario.finish();
 });
 
@@ -91,34 +105,67 @@ test('an export goes while the member that needs it is down', () => {
   const follower = scenario.follower();
   scenario.takeFirstSnapshot(leader);
   scenario.replaceDisk(follower);
-  scenario.until(() => scenario.files(leader, '.export').length === 1);
+  scenario.until(() => exportsAt(scenario, leader).length === 1);
   scenario.powerOff(follower);
-  scenario.until(() => scenario.files(leader, '.export').length === 0);
+  scenario.until(() => exportsAt(scenario, leader).length === 0);
   scenario.start(follower);
   scenario.until(() => (scenario.replica(follower)?.install.lastIndex ?? 0) > 0);
   scenario.finish();
 });
 
-test('the exports of two snapshots with the same index both go after the backup', () => {
-  const { scenario } = withBacklog(1);
+test('an export keeps the value files for a backup, which reads it after the queue has drained', () => {
+  const { scenario, redis } = withBacklog(1);
   scenario.takeFirstSnapshot(1);
   const replica = scenario.replica(1)!;
-  const [first] = replica.files.files;
-  const request = { group: replica.id, index: first!.index };
+  const file = replica.files.files[0]!;
+  const request = { group: replica.id, index: file.index };
   const node = scenario.world.nodes[0]!;
-  const exportNewest = (): void => {
-    scenario.cluster.admin(node, { kind: 'export', ...request });
-    scenario.until(() => replica.files.files[0]!.exported !== null);
-  };
+  scenario.cluster.admin(node, { kind: 'export', ...request });
+  scenario.until(() => fullFileOf(file) !== null);
   scenario.cluster.admin(node, { kind: 'pin', ...request, isPinned: true });
-  exportNewest();
-  replica.saving.freesSpace = true;
+  redis.ask('DEL queue');
   scenario.snapshot(1);
-  scenario.until(() => replica.files.files[0] !== first);
-  exportNewest();
-  expect(scenario.files(1, '.export')).toHaveLength(2);
+  scenario.pass(2_000);
+  const full = fullFileOf(file)!;
+  const bytesFrom = (offset: number): Uint8Array => {
+    const parts: Uint8Array[] = [];
+    for (let at = offset; at < full.header.fileBytes; at += parts.at(-1)!.length) {
+      const { source, make } = full.pieceAt(at, 1);
+      const stored = scenario.files(1, source.file)[0]!.file.durableBytes();
+      parts.push(make(stored.subarray(source.offset, source.offset + source.length))!);
+    }
+    return concatBytes(parts);
+  };
+  const whole = bytesFrom(0);
+  expect(whole.length).toBeGreaterThan(JOBS * 600);
+  expect(readHeader(whole)).toMatchObject({
+    hasStubs: false,
+    fileBytes: whole.length,
+    contentCrc: crc32c(whole, full.header.bytes.length, whole.length),
+  });
+  for (const offset of [7, 5_001])
+    expect(equalBytes(bytesFrom(offset), whole.subarray(offset))).toBe(true);
   scenario.cluster.admin(node, { kind: 'pin', ...request, isPinned: false });
-  scenario.until(() => scenario.files(1, '.export').length === 0);
+  scenario.until(() => diskBytes(scenario, 1) === 0);
+  scenario.finish();
+});
+
+test('a transfer that meets a damaged value starts over after the repair', () => {
+  const snapshotSizes = { ...SNAPSHOT_SIZES, chunkBytesMax: 500, windowBytesMax: 500 };
+  const { scenario, leader } = withBacklog(3, { snapshotSizes, valueSettleMs: 5_000 });
+  const follower = scenario.follower();
+  scenario.takeFirstSnapshot(leader);
+  scenario.replaceDisk(follower);
+  scenario.until(() => (scenario.replica(follower)?.files.receiving?.acceptedBytes ?? 0) > 0);
+  const { file } = scenario.replica(leader)!.files.transfers[0]!;
+  damage(scenario, leader, jobOf(JOBS / 2));
+  scenario.until(() => file!.status === 'damaged');
+  scenario.until(() => scenario.replica(follower)!.install.lastIndex > 0);
+  scenario.converge();
+  expect(scenario.state(leader).values.repairs).toBe(1);
+  scenario.transfer(leader, follower);
+  scenario.until(() => scenario.leader() === follower);
+  expectJobs(scenario, follower);
   scenario.finish();
 });
 

@@ -2,7 +2,7 @@
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
 import type { Member, SnapshotMeta } from '../types.ts';
-import type { FullFile, SnapshotFile } from './work.ts';
+import type { SnapshotFile } from './work.ts';
 
 export type SnapshotsEvent =
   /**
@@ -33,8 +33,12 @@ export type SnapshotsEvent =
   | { readonly kind: 'pin'; readonly index: LogIndex; readonly isPinned: boolean }
   /** As the leader of `term`, sends the newest snapshot to `to`. May be repeated. */
   | { readonly kind: 'send'; readonly to: Member; readonly term: Term; readonly isHeard?: boolean }
-  /** A file with stubs has got its full snapshot, or is about to lose it. */
-  | { readonly kind: 'exported'; readonly file: SnapshotFile; readonly exported: FullFile | null }
+  /** The export of a file with stubs has begun, is ready, or has ended. */
+  | {
+      readonly kind: 'exported';
+      readonly file: SnapshotFile;
+      readonly exported: SnapshotFile['exported'];
+    }
   /** The file, or a value that it names, is damaged. */
   | { readonly kind: 'unexportable'; readonly file: SnapshotFile }
   /** This node has stepped down. */

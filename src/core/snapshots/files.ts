@@ -7,7 +7,8 @@
  * 2. A file at or below the mark stays until `release` names a newer one and all reads of it end.
  * 3. Removals are not synced. An old file that reappears after a crash is still valid, and the next
  *    release removes it.
- * 4. Opening also removes exports, and without a mark all value files, because no snapshot names them.
+ * 4. Without a mark, opening also removes all value files, because no snapshot names them. It removes the
+ *    export files that 0.8.0 may have left.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
@@ -150,6 +151,6 @@ export function namesValueFile({ files, save }: SnapshotsState, number: number):
 export function isBeingRead(state: SnapshotsState, file: SnapshotFile): boolean {
   if (state.load?.index === file.index || state.receiving?.identity.index === file.index)
     return true;
-  if (state.pins.includes(file.index)) return true;
+  if (state.pins.includes(file.index) || file.exported !== null) return true;
   return state.transfers.some((transfer) => transfer.file === file);
 }

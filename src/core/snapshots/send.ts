@@ -32,7 +32,7 @@ import { identityOf } from './files.ts';
 import { type Answer, encodeChunk, MESSAGE_TYPE } from './message.ts';
 import type { SnapshotsOut } from './out.ts';
 import { fullFileOf, newestInstalled, type SnapshotsState, submit } from './state.ts';
-import type { FullFile, SnapshotFile, Transfer } from './work.ts';
+import type { FullFile, Pending, SnapshotFile, Transfer } from './work.ts';
 
 /** The `startAt` of a transfer that waits only for a free slot. */
 const NOW = 0 as Millis;
@@ -73,6 +73,7 @@ export function askToSend(
     round: 0,
     ackedBytes: 0,
     sentBytes: 0,
+    unsent: null,
     verifiedBytes: 0,
     crc: 0,
     isReading: false,
@@ -139,9 +140,11 @@ function rewind(state: SnapshotsState, transfer: Transfer, offset: number, now: 
   transfer.round = state.nextRound++;
   transfer.ackedBytes = offset;
   transfer.sentBytes = offset;
+  transfer.unsent = null;
   transfer.resendAt = (now + transfer.resendMs) as Millis;
 }
 
+/** Sends what fits the window, and reads the next piece when all of the last is sent. */
 function readAhead(
   state: SnapshotsState,
   out: SnapshotsOut,
@@ -149,46 +152,40 @@ function readAhead(
   file: FullFile,
 ): void {
   const { chunkBytesMax, windowBytesMax } = state.config;
-  const leftBytes = file.header.fileBytes - transfer.sentBytes;
-  const freeBytes = windowBytesMax - (transfer.sentBytes - transfer.ackedBytes);
-  const length = Math.min(chunkBytesMax, leftBytes, freeBytes);
-  // Wait until a full chunk fits the window, to avoid sending tiny chunks.
-  if (transfer.isReading || length <= 0 || length < Math.min(chunkBytesMax, leftBytes)) return;
+  while (transfer.unsent !== null) {
+    const { unsent, sentBytes, ackedBytes } = transfer;
+    const data = unsent.subarray(0, chunkBytesMax);
+    // Wait until the whole chunk fits the window, to avoid sending tiny chunks.
+    if (sentBytes + data.length - ackedBytes > windowBytesMax) return;
+    transfer.unsent = data.length < unsent.length ? unsent.subarray(data.length) : null;
+    transfer.sentBytes += data.length;
+    sendChunk(out, transfer, sentBytes, data);
+  }
+  if (transfer.isReading || transfer.sentBytes === file.header.fileBytes) return;
   transfer.isReading = true;
-  const { name } = file;
-  const offset = transfer.sentBytes;
-  const pending = { kind: 'send', transfer, round: transfer.round } as const;
-  submit(state, out, { kind: 'read', file: name, offset, length, fresh: false }, pending);
+  const piece = file.pieceAt(transfer.sentBytes, chunkBytesMax);
+  const pending = { kind: 'send', transfer, round: transfer.round, piece } as const;
+  submit(state, out, { kind: 'read', ...piece.source, fresh: false }, pending);
 }
 
-/** Sends a chunk whose read has completed. */
+/** Takes a piece whose read has completed. */
 export function chunkRead(
   state: SnapshotsState,
   out: SnapshotsOut,
-  read: {
-    readonly transfer: Transfer;
-    readonly round: number;
-    readonly completion: DiskCompletion;
-  },
+  { transfer, round, piece }: Extract<Pending, { readonly kind: 'send' }>,
+  completion: DiskCompletion,
   now: Millis,
 ): void {
-  const { transfer, round, completion } = read;
   const { file } = transfer;
   transfer.isReading = false;
   if (transfer.round !== round || file === null || !state.transfers.includes(transfer)) return;
-  if (!isValid(transfer, headerOf(transfer)!, completion)) {
-    markDamaged(state, out, file, now);
-    return;
-  }
-  const offset = transfer.sentBytes;
-  transfer.sentBytes += completion.bytes.length;
-  sendChunk(out, transfer, offset, completion.bytes);
+  const bytes = piece.make(completion.bytes);
+  if (bytes !== null && isValid(transfer, headerOf(transfer)!, bytes)) transfer.unsent = bytes;
+  else markDamaged(state, out, file, now);
 }
 
 /** Verifies the bytes at sentBytes as far as possible. The CRC is checked at the last chunk. */
-function isValid(transfer: Transfer, header: FileHeader, completion: DiskCompletion): boolean {
-  const { bytes } = completion;
-  if (completion.code !== 'OK' || bytes.length === 0) return false;
+function isValid(transfer: Transfer, header: FileHeader, bytes: Uint8Array): boolean {
   if (transfer.verifiedBytes !== transfer.sentBytes) return true;
   const at = transfer.verifiedBytes;
   const headEnd = Math.min(bytes.length, Math.max(0, header.bytes.length - at));
@@ -286,6 +283,7 @@ function abandonTransfer(
 ): void {
   finish(state, out, transfer, false);
   transfer.file = null;
+  transfer.unsent = null;
   transfer.isWanted = false;
   transfer.startAt = (now + state.config.retryMs) as Millis;
   state.transfers.push(transfer);

@@ -20,6 +20,7 @@ import type {
   IncomingSnapshot,
   Load,
   Pending,
+  Piece,
   Save,
   SnapshotFile,
   Transfer,
@@ -178,8 +179,14 @@ export function newestInstalled(state: SnapshotsState): SnapshotFile | null {
 }
 
 /** The file that peers and backups get for a verified snapshot. Null: it has stubs, and no export yet. */
-export const fullFileOf = ({ name, header, exported }: SnapshotFile): FullFile | null =>
-  header === null || header.hasStubs ? exported : { name, header };
+export function fullFileOf({ name: file, header, exported }: SnapshotFile): FullFile | null {
+  if (header === null || header.hasStubs) return exported === 'planning' ? null : exported;
+  const pieceAt = (offset: number, bytesMax: number): Piece => ({
+    source: { file, offset, length: Math.min(bytesMax, header.fileBytes - offset) },
+    make: (read) => (read.length > 0 ? read : null),
+  });
+  return { header, pieceAt };
+}
 
 export const isSaving = (state: SnapshotsState): boolean => state.save !== null;
 

@@ -183,7 +183,7 @@ function completed(
       loadRead(state, out, pending.load, completion);
       break;
     case 'send':
-      chunkRead(state, out, { ...pending, completion }, now);
+      chunkRead(state, out, pending, completion, now);
       break;
     default:
       unreachable(pending);

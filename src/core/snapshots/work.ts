@@ -22,14 +22,21 @@ export interface SnapshotFile {
   readonly isReplacement: boolean;
   /** The numbers of the value files that its stubs name. Null: they are not known. */
   valueFiles: ReadonlySet<number> | null;
-  /** Only with stubs: the full snapshot that was made of it, while that exists. */
-  exported: FullFile | null;
+  /** Only with stubs: its export, which keeps the file. */
+  exported: FullFile | 'planning' | null;
 }
 
-/** A file that has all values of its snapshot, so that others can use it. */
+/** A snapshot file with all values, which others can use. An export is one that lies nowhere. */
 export interface FullFile {
-  readonly name: string;
   readonly header: FileHeader;
+  /** The piece that starts at this offset. That of a real file has `bytesMax` at most. */
+  pieceAt(offset: number, bytesMax: number): Piece;
+}
+
+export interface Piece {
+  readonly source: { readonly file: string; readonly offset: number; readonly length: number };
+  /** Makes the piece from what was read at its source. Null: that is damaged. */
+  make(read: Uint8Array): Uint8Array | null;
 }
 
 export type WriterKind = 'own' | 'incoming';
@@ -101,6 +108,8 @@ export interface Transfer {
   ackedBytes: number;
   /** The bytes before this offset have been sent. */
   sentBytes: number;
+  /** The next bytes, which have been read. */
+  unsent: Uint8Array | null;
   /** `crc` covers the content before this offset. */
   verifiedBytes: number;
   crc: number;
@@ -139,4 +148,9 @@ export type Pending =
   | { readonly kind: 'removal'; readonly file: string }
   | { readonly kind: 'writer'; readonly writer: FileWriter; readonly tempFile: TempFile | null }
   | { readonly kind: 'load'; readonly load: Load }
-  | { readonly kind: 'send'; readonly transfer: Transfer; readonly round: number };
+  | {
+      readonly kind: 'send';
+      readonly transfer: Transfer;
+      readonly round: number;
+      readonly piece: Piece;
+    };

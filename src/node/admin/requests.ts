@@ -13,7 +13,7 @@ import { transferLeadership } from '../leadership/transfer.ts';
 import { beginStopping } from '../lifecycle/stopping.ts';
 import { checkLevel, levelSetBy } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { pinSnapshot } from '../snapshots/snapshots.ts';
+import { stepFiles } from '../snapshots/snapshots.ts';
 import type { AdminView } from './view.ts';
 
 export function runAdminRequest(node: AdminView, request: AdminRequest): void {
@@ -45,7 +45,7 @@ export function runAdminRequest(node: AdminView, request: AdminRequest): void {
       group.saving.exportIndex = logIndex(request.index);
       break;
     case 'pin':
-      pinSnapshot(node, group, request.index, request.isPinned);
+      stepFiles(node, group, { ...request, index: logIndex(request.index) });
       break;
     case 'confirm':
       stepRaft(node, group, { kind: 'read', id: group.readRounds.nextId++, minIndex: ZERO_INDEX });

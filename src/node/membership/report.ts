@@ -4,6 +4,7 @@ import { allMembers, includesMember, isJoint, sameMember } from '../../core/memb
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
+import { headerOf } from '../../core/snapshots/send.ts';
 import type { Member } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import { hasSeveralGroups } from '../common.ts';
@@ -79,7 +80,7 @@ export function memberReport(node: CommonView, group: Group, member: Member): Me
   const isSelf = sameMember(member, node.self!);
   const matchIndex = isSelf ? last : findProgress(leading!, member)!.matchIndex;
   const transfer = group.files.transfers.find(({ to }) => sameMember(to, member));
-  const file = transfer?.file?.header?.fileBytes ?? 0;
+  const file = (transfer && (headerOf(transfer) ?? transfer.file?.header))?.fileBytes ?? 0;
   const isCurrent = hasCaughtUp(node, group, member);
   const bytesTo = (index: typeof last): number =>
     isCurrent ? 0 : bytesBetween(log, log.baseIndex, index);

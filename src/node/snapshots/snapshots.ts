@@ -414,15 +414,6 @@ function abandon(node: SnapshotsView, group: Group): void {
   group.saving.sliceFactor = Math.min(group.saving.sliceFactor * 2, SLICE_FACTOR_MAX);
 }
 
-export function pinSnapshot(
-  node: SnapshotsView,
-  group: Group,
-  index: number,
-  isPinned: boolean,
-): void {
-  stepFiles(node, group, { kind: 'pin', index: logIndex(index), isPinned });
-}
-
 export function tickSnapshots(node: SnapshotsView): void {
   for (const group of node.awake) {
     if (node.now >= snapshots.deadline(group.files)) stepFiles(node, group, { kind: 'tick' });

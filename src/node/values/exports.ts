@@ -1,24 +1,22 @@
 /**
  * Gives a peer or a backup a full snapshot in place of one with stubs (core/engine/cold/export.ts).
  *
- * 1. The export is a file of its own, which nothing depends on. It is removed at a start, and when
- *    nobody has read it for a while. Its snapshot is pinned as long.
- * 2. It is abandoned before it takes the disk space that the log and the next snapshot need.
- * 3. If it meets damage, the node takes another snapshot and scrubs the file. No export begins while a value
- *    is damaged, so the node first repairs its own.
+ * 1. An export is only a plan in memory. Each reader makes the blocks that it is about to send.
+ * 2. It keeps its snapshot, and so the value files, until nobody has read it for a while.
+ * 3. If a reader meets damage, the node takes another snapshot and scrubs the file. No export begins
+ *    while a value is damaged, so the node first repairs its own.
  */
-import { crc32c } from '../../base/crc32c.ts';
+import { concatBytes } from '../../base/bytes.ts';
+import { crc32c, joinCrc32c } from '../../base/crc32c.ts';
+import { countWhile } from '../../base/lists.ts';
 import { ZERO_INDEX } from '../../base/units.ts';
-import type { DiskOperation } from '../../core/disk.ts';
-import { exportSnapshot } from '../../core/engine/cold/export.ts';
-import { valueFileName } from '../../core/engine/cold/file-format.ts';
-import { coldBytes, storedBytes } from '../../core/engine/totals.ts';
-import { type FileHeader, makeHeader } from '../../core/snapshots/file-format.ts';
+import { makeBlock, type PlannedBlock, planExport } from '../../core/engine/cold/export.ts';
+import { BLOCK_HEADER_BYTES, putBlockHeader } from '../../core/engine/snapshot/format.ts';
+import { makeHeader } from '../../core/snapshots/file-format.ts';
 import { findFile, fullFileOf } from '../../core/snapshots/state.ts';
-import type { SnapshotFile } from '../../core/snapshots/work.ts';
+import type { FullFile, Piece, SnapshotFile } from '../../core/snapshots/work.ts';
 import type { Group } from '../group.ts';
-import { pinSnapshot, stepFiles } from '../snapshots/snapshots.ts';
-import { spareDiskBytes } from '../storage/disk-space.ts';
+import { stepFiles } from '../snapshots/snapshots.ts';
 import type { Replica, Steps } from './state.ts';
 import { startTask } from './tasks.ts';
 import type { ValuesView } from './view.ts';
@@ -26,22 +24,19 @@ import type { ValuesView } from './view.ts';
 /** An export stays for so many times `valueSettleMs` after its last use. */
 const KEPT_FACTOR = 2;
 const RETRY_MS = 1000;
-/** A read and a write are this share of a batch. */
-const PIECES_PER_BATCH = 4;
+/** A read is this share of a batch. */
+const READS_PER_BATCH = 8;
+const BLOCKS_PER_TURN = 8;
 
-/** Starts the export that a transfer or a backup waits for. One runs at a time. */
+/** Starts the export that a transfer or a backup waits for. One is planned at a time. */
 export function serveExports(node: ValuesView, group: Group, replica: Replica): void {
   const { files, saving, store } = group;
-  const forPeer = files.transfers.find(
-    (it) => it.isHeard && it.file?.exported === null && it.file.header!.hasStubs,
-  );
-  const file =
-    forPeer?.file ?? (saving.exportIndex > 0 ? findFile(files, saving.exportIndex) : null);
+  const forPeer = files.transfers.find((it) => it.isHeard && it.file && !fullFileOf(it.file));
+  const file = forPeer?.file ?? findFile(files, saving.exportIndex);
   saving.exportIndex = ZERO_INDEX;
   if (file?.status !== 'whole' || fullFileOf(file) !== null || node.now < replica.exportAt) return;
-  if ([...replica.exports].some(({ exported }) => exported === null)) return;
+  if (files.files.some(({ exported }) => exported === 'planning')) return;
   if (store.slab.cold.damaged.size > 0) return;
-  if (spareDiskBytes(node) < storedBytes(store) + coldBytes(store)) return;
   startTask(node, replica, keepExported(node, group, replica, file));
 }
 
@@ -51,75 +46,71 @@ function* keepExported(
   replica: Replica,
   file: SnapshotFile,
 ): Steps {
-  const { files } = group;
-  const name = valueFileName(group.id, ++node.values.exportCount, 'export');
-  replica.exports.add(file);
-  pinSnapshot(node, group, file.index, true);
-  const header = yield* writeExport(node, replica, file, name);
-  if (typeof header === 'string') {
-    const { files: valueFiles } = group.store.slab.cold;
-    for (const each of valueFiles.values()) if (each.name === header) replica.suspects.add(each);
-    if (files.files.includes(file)) stepFiles(node, group, { kind: 'unexportable', file });
-  } else if (header !== null) {
-    stepFiles(node, group, { kind: 'exported', file, exported: { name, header } });
-    // A backup pins the index, and so does each export of a file with that index.
-    const isRead = (): boolean =>
-      files.transfers.some((it) => it.isHeard && it.file === file) ||
-      files.pins.filter((index) => index === file.index).length >
-        [...replica.exports].filter(({ index }) => index === file.index).length;
-    const keptMs = KEPT_FACTOR * node.config.valueSettleMs;
-    // A reader keeps the export, however long the node has waited for this slice.
-    for (let usedAt = node.now; ; yield 'next-slice') {
-      if (isRead()) usedAt = node.now;
-      else if (node.now - usedAt >= keptMs) break;
-      else if (!isCurrent(replica, file) || spareDiskBytes(node) < 0) break;
-    }
-    stepFiles(node, group, { kind: 'exported', file, exported: null });
+  const { files, store } = group;
+  const isCurrent = (): boolean =>
+    files.files.includes(file) && file.status === 'whole' && !store.slab.cold.isClosing;
+  const isRead = (): boolean =>
+    files.pins.includes(file.index) || files.transfers.some((it) => it.isHeard && it.file === file);
+  const onDamage = (name: string): void => {
+    for (const each of store.slab.cold.files.values())
+      if (each.name === name) replica.suspects.add(each);
+    replica.exportAt = node.now + RETRY_MS;
+    isDamaged = true;
+  };
+  let isDamaged = false;
+  stepFiles(node, group, { kind: 'exported', file, exported: 'planning' });
+  const exported = yield* plan(node, file, isCurrent, onDamage);
+  if (exported !== null) stepFiles(node, group, { kind: 'exported', file, exported });
+  // A reader keeps the export, however long the node has waited for this slice.
+  for (let usedAt = node.now; !isDamaged && isCurrent(); yield 'next-slice') {
+    if (isRead()) usedAt = node.now;
+    else if (node.now - usedAt >= KEPT_FACTOR * node.config.valueSettleMs) break;
   }
-  if (header === null || typeof header === 'string') replica.exportAt = node.now + RETRY_MS;
-  yield { kind: 'remove', file: name };
-  pinSnapshot(node, group, file.index, false);
-  replica.exports.delete(file);
+  if (isDamaged && isCurrent()) stepFiles(node, group, { kind: 'unexportable', file });
+  stepFiles(node, group, { kind: 'exported', file, exported: null });
 }
 
-const isCurrent = ({ files, store }: Replica, file: SnapshotFile): boolean =>
-  files.files.includes(file) && file.status === 'whole' && !store.slab.cold.isClosing;
-
-/** Returns the export's header, the name of a damaged file, or null if the export was abandoned. */
-function* writeExport(
-  node: ValuesView,
-  replica: Replica,
-  snapshot: SnapshotFile,
-  file: string,
-): Steps<FileHeader | string | null> {
-  const { meta, bytes: head } = snapshot.header!;
-  const pieceBytes = Math.ceil(node.config.valueBatchBytes / PIECES_PER_BATCH);
-  const steps = exportSnapshot({
-    group: meta.group,
-    file: snapshot.name,
-    contentAt: head.length,
-    pieceBytes,
-  });
-  const write = (offset: number, bytes: Uint8Array): DiskOperation =>
-    // Dirty pages would pile up, and the log's flushes would queue behind them.
-    ({ kind: 'write', file, offset, parts: [bytes], sync: true });
+/** Null: the snapshot is damaged or no longer current. */
+function* plan(
+  { config }: ValuesView,
+  { name, header: own }: SnapshotFile,
+  isCurrent: () => boolean,
+  onDamage: (file: string) => void,
+): Steps<FullFile | null> {
+  const length = Math.ceil(config.valueBatchBytes / READS_PER_BATCH);
+  const steps = planExport(own!.meta.group, { file: name, offset: own!.bytes.length, length });
+  const blocks: { readonly block: PlannedBlock; readonly at: number }[] = [];
   const content = { bytes: 0, crc: 0 };
-  if ((yield { kind: 'create', file, bytes: 0 }).code !== 'OK') return null;
+  const head = new Uint8Array(BLOCK_HEADER_BYTES);
   let step = steps.next();
-  while (step.done !== true) {
-    if (!isCurrent(replica, snapshot) || spareDiskBytes(node) < 0) return null;
-    const { value } = step;
-    if (value.kind === 'read') {
-      step = steps.next((yield { ...value, fresh: true }).bytes);
+  while (step.done !== true && isCurrent()) {
+    if (step.value.kind === 'read') {
+      step = steps.next((yield { ...step.value, fresh: false }).bytes);
       continue;
     }
-    if ((yield write(head.length + content.bytes, value.bytes)).code !== 'OK') return null;
-    content.bytes += value.bytes.length;
-    content.crc = crc32c(value.bytes, 0, value.bytes.length, content.crc);
-    step = steps.next(value.bytes);
+    const { block } = step.value;
+    blocks.push({ block, at: content.bytes });
+    putBlockHeader(head, block);
+    const before = crc32c(head, 0, head.length, content.crc);
+    content.crc = joinCrc32c(before, block.bodyCrc, block.bodyBytes);
+    content.bytes += head.length + block.bodyBytes;
+    if (block.items !== null && blocks.length % BLOCKS_PER_TURN === 0) yield 'next-turn';
+    step = steps.next();
   }
-  if (step.value !== null) return step.value;
-  const header = makeHeader(meta, content);
-  const isWritten = (yield write(0, header.bytes)).code === 'OK';
-  return isWritten && isCurrent(replica, snapshot) ? header : null;
+  if (step.value === false) onDamage(name);
+  if (step.value !== true) return null;
+  const header = makeHeader(own!.meta, content);
+  const pieceAt = (offset: number): Piece => {
+    const wanted = offset - header.bytes.length;
+    const count = countWhile(blocks.length, (n) => blocks[n]!.at <= wanted);
+    const { block, at } = blocks[Math.max(0, count - 1)]!;
+    const make = (read: Uint8Array): Uint8Array | null => {
+      const bytes = makeBlock(block, read);
+      if (bytes === null) onDamage(block.source.file);
+      if (bytes === null || wanted >= 0) return bytes?.subarray(wanted - at) ?? null;
+      return concatBytes([header.bytes.subarray(offset), bytes]);
+    };
+    return { source: block.source, make };
+  };
+  return { header, pieceAt };
 }

@@ -10,7 +10,6 @@ import type { ColdValues, Damage, ValueFile } from '../../core/engine/cold/value
 import type { StoreState } from '../../core/engine/state.ts';
 import type { Verdict } from '../../core/repair/codec.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
-import type { SnapshotFile } from '../../core/snapshots/work.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';
 import { Summary } from '../requests/summary.ts';
 import type { Reason, Route } from '../route.ts';
@@ -111,8 +110,7 @@ export class Replica {
   /** A leader that needs another's state: its attempts to transfer leadership, and when the next is due. */
   transfers = 0;
   transferAt = 0;
-  /** The snapshots that a task is exporting or keeping exported, and when another may be tried. */
-  readonly exports = new Set<SnapshotFile>();
+  /** After an export has met damage, no other begins before this time. */
   exportAt = 0;
 
   constructor(store: StoreState, files: SnapshotsState) {
@@ -150,7 +148,6 @@ export class ValueWork {
   readonly takes = new WeakMap<StoreState, { index: number; name: string; count: number }[]>();
   /** Completed reads of snapshots that are being loaded. They wait until enough values have left memory. */
   heldLoads: { readonly group: number; readonly completion: DiskCompletion }[] = [];
-  exportCount = 0;
   /** The prefetches that are being read, by ticket, those that have ended, and the bytes of both. */
   readonly reads = new Map<number, Prefetch>();
   readonly prefetched = new Set<Prefetch>();

@@ -1,28 +1,28 @@
 /**
  * /api/v1/backup: a group's position, its snapshot file and its log, for `kv backup`.
  *
- * A node never keeps its log for a reader. It keeps only the snapshot file that it is sending.
+ * A node never keeps its log for a reader. It keeps only the snapshot that it is sending, with its value files.
  */
 
 import { randomUUID } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type GroupId, logIndex } from '../../base/units.ts';
 import { valueText } from '../../core/engine/cold/damage.ts';
-import { coldBytes, storedBytes } from '../../core/engine/totals.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { incompletenessOf, keysByApiOf } from '../../core/features/follow/public.ts';
 import { type Evidence, evidenceAt, verdictOn } from '../../core/lineage.ts';
 import { isConfirmed } from '../../core/raft/lease.ts';
 import { lastIndex, stampAt, termAt } from '../../core/raft/log.ts';
 import { clusterTime } from '../../core/raft/time.ts';
 import { findFile, fullFileOf, isSaving } from '../../core/snapshots/state.ts';
+import type { FullFile } from '../../core/snapshots/work.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import { stampOf } from '../../node/replication/log-clock.ts';
 import { leaderOf, servingReplica } from '../../node/route.ts';
-import { spareDiskBytes } from '../../node/storage/disk-space.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
 import type { BackupNotes } from '../audit/backups.ts';
 import type { BackupFacts } from '../facts.ts';
@@ -52,7 +52,7 @@ import {
 
 /** For each group: snapshots and logs that are being sent, and positions that wait. */
 const READERS_MAX = 8;
-const READ_BYTES = 128 * 1024;
+const READ_BYTES = 512 * 1024;
 const POSITION_WITHIN_MS = 3000;
 const LOOK_EVERY_MS = 5;
 const PEER_POSITION_PATH = '/api/v1/peer/position';
@@ -78,6 +78,25 @@ function evidenceIn({ raft, store }: Group, index: number): Evidence | null {
   const isKnown = stamp > 0 || index > raft.log.baseIndex || store.logTime === 0;
   const evidence = evidenceAt(store, index, isKnown ? { term, stamp } : null);
   return evidence && { ...evidence, term };
+}
+
+/** Reads a piece only when the last one has been taken. Throws if it is damaged, or may not be read. */
+async function* piecesOf(full: FullFile, directory: string, mayRead: () => boolean) {
+  for (let offset = 0; offset < full.header.fileBytes;) {
+    const { file } = full.pieceAt(offset, READ_BYTES).source;
+    // The handle outlasts a snapshot that replaces the file under its name.
+    await using handle = await open(join(directory, file)).catch(() => null);
+    while (offset < full.header.fileBytes) {
+      const { source, make } = full.pieceAt(offset, READ_BYTES);
+      if (source.file !== file) break;
+      const into = Buffer.allocUnsafe(source.length);
+      const read = await handle?.read(into, { position: source.offset }).catch(() => null);
+      const bytes = make(into.subarray(0, read?.bytesRead ?? 0));
+      if (bytes === null || !mayRead()) throw new Error('the snapshot breaks off');
+      offset += bytes.length;
+      yield bytes;
+    }
+  }
 }
 
 export class BackupRoutes {
@@ -226,7 +245,7 @@ export class BackupRoutes {
     const index = numberIn(exchange, 'index');
     if (index === null) return malformed('the query needs an index');
     const { raft, store, files } = group;
-    // An export takes long, so newer snapshots may have come meanwhile.
+    // Newer snapshots may have come while the export was planned.
     const exported = files.files.findLast(
       (it) => it.index >= index && it.exported !== null && it.status === 'whole',
     );
@@ -248,10 +267,6 @@ export class BackupRoutes {
     }
     const full = fullFileOf(file);
     if (full === null) {
-      const isUnderWay = files.pins.length > 0;
-      if (!isUnderWay && spareDiskBytes(node) < storedBytes(store) + coldBytes(store)) {
-        return refusal(503, 'DISK_FULL', 'this node has no space for a snapshot with all values');
-      }
       ask({ kind: 'export', group: group.id, index: file.index });
       return json(202, {});
     }
@@ -261,10 +276,9 @@ export class BackupRoutes {
     await this.#notes.record(caller, 'SNAPSHOT', group.id);
     logAction(this.#sources.log, caller, 'backup.read', `reads the snapshot of group ${group.id}`);
     response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'application/octet-stream' });
-    const stream = createReadStream(join(directory, full.name), { highWaterMark: READ_BYTES });
-    stream.on('data', () => this.#mayRead(caller) || response.destroy());
+    const pieces = piecesOf(full, directory, () => this.#mayRead(caller));
     // The reader notices a broken stream by its length, and asks another node.
-    await pipeline(stream, response).then(
+    await pipeline(pieces, response).then(
       () => isBackup(exchange) && this.#fetches.noteSnapshot(group.id),
       () => response.destroy(),
     );

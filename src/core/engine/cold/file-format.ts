@@ -36,7 +36,7 @@ export const LOST_FILE = 0;
 export const valueFileName = (
   group: number,
   number: number,
-  suffix: 'values' | 'damaged' | 'export' = 'values',
+  suffix: 'values' | 'damaged' = 'values',
 ): string => `${valueFilePrefix(group)}${number.toString(16).padStart(8, '0')}.${suffix}`;
 
 /** The offset of the key in the stored item of this record. */

@@ -16,6 +16,7 @@
  * Numbers, lengths and CRCs detect missing, duplicate, reordered and truncated blocks.
  */
 import { align8, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../../base/bytes.ts';
+import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { GroupId, LogIndex, Term } from '../../../base/units.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../capabilities.ts';
@@ -110,18 +111,20 @@ export interface SnapshotHead {
 }
 
 /** Fills in the header of a block whose body starts at byte 32. */
-export function sealBlock(
-  bytes: Uint8Array,
-  head: { kind: number; group: number; number: number },
-): void {
+export function sealBlock(bytes: Uint8Array, head: Omit<BlockHeader, 'bodyBytes' | 'bodyCrc'>) {
+  const bodyCrc = crc32c(bytes, BLOCK_HEADER_BYTES, bytes.length);
+  putBlockHeader(bytes, { ...head, bodyBytes: bytes.length - BLOCK_HEADER_BYTES, bodyCrc });
+}
+
+export function putBlockHeader(bytes: Uint8Array, head: BlockHeader): void {
   putU32(bytes, 0, MAGIC);
   bytes[4] = SNAPSHOT_VERSION;
   bytes[5] = head.kind;
   putU16(bytes, 6, 0);
   putU32(bytes, 8, head.group);
   putU32(bytes, 12, head.number);
-  putU32(bytes, 16, bytes.length - BLOCK_HEADER_BYTES);
-  putU32(bytes, 20, crc32c(bytes, BLOCK_HEADER_BYTES, bytes.length));
+  putU32(bytes, 16, head.bodyBytes);
+  putU32(bytes, 20, head.bodyCrc);
   putU32(bytes, 24, 0);
   putU32(bytes, 28, crc32c(bytes, 0, 28));
 }
@@ -288,6 +291,11 @@ export class BlockSink {
       this.bytes = larger;
     }
     return at;
+  }
+
+  append(bytes: Uint8Array, from: number, to: number): void {
+    const at = this.reserve(to - from);
+    copyBytes(this.bytes, at, bytes, from, to - from);
   }
 
   /** Seals the block and resets the sink. The caller owns the returned bytes. */

@@ -22,6 +22,7 @@
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import { crc32c, joinCrc32c } from '../../../base/crc32c.ts';
 import { CELL_PART_BYTES_MAX, type Span } from '../../commands/collection.ts';
 import {
   PAGES,
@@ -51,6 +52,9 @@ const SESSION_BYTES = 40;
 const RESULT_BYTES = 24;
 
 const DATABASE_AT = 7;
+const PADDING = new Uint8Array(8);
+/** The first two words of an item. It holds nothing between calls. */
+const LENGTHS = new Uint8Array(8);
 
 /** A stub must have been read with HEAD_ONLY. */
 export function putRecord(sink: BlockSink, record: RecordView, database: number): void {
@@ -92,6 +96,16 @@ export function readStubItem(record: RecordView) {
     bytes: valueBytes - STUB_BYTES,
   };
   return { place, skeleton };
+}
+
+/** After `readStubItem` of the stub at `at`: the CRC of the item that it stands for. */
+export function crcOfFullItem(stub: RecordView, at: number): number {
+  const { bytes, keyBytes, valueAt, valueBytes, valueCrc } = stub;
+  putU32(LENGTHS, 0, getU32(bytes, at) - IS_STUB);
+  putU32(LENGTHS, 4, valueBytes);
+  LENGTHS[DATABASE_AT] = itemDatabase(bytes, at);
+  const head = crc32c(bytes, at + 8, valueAt, crc32c(LENGTHS, 0, 8));
+  return crc32c(PADDING, 0, -(keyBytes + valueBytes) & 7, joinCrc32c(head, valueCrc, valueBytes));
 }
 
 /** Decodes the record at `at` into `record`. Returns the next offset, or -1 if malformed. */

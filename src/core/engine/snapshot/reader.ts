@@ -4,7 +4,6 @@
  * 1. The reader never touches the current state. The caller swaps at the end, if all checks pass:
  *    CRCs, block numbers, counts, logical bytes and the recomputed digest.
  * 2. After the first fault, the reader ignores further input.
- * 3. It buffers only an incomplete block.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -28,13 +27,11 @@ import type { Slab } from '../table/slab.ts';
 import { Table } from '../table/table.ts';
 import { contentDigest, liveKeys, logicalBytes } from '../totals.ts';
 import { BlockChecks } from './block-checks.ts';
+import { type Block, BlockCutter } from './block-cutter.ts';
 import {
-  BLOCK_HEADER_BYTES,
   BLOCK_KIND,
-  type BlockHeader,
   decodeHead,
   isHeadTooNew,
-  readBlockHeader,
   type SnapshotFault,
   type SnapshotHead,
 } from './format.ts';
@@ -71,105 +68,46 @@ export class SnapshotReader {
   readonly #options: ReaderOptions;
   readonly #checks: BlockChecks;
   readonly #source = newRecordView();
-  /** The start of an incomplete block. */
-  #partial = new Uint8Array(BLOCK_HEADER_BYTES);
-  #partialBytes = 0;
-  #blocks = 0;
+  readonly #cutter: BlockCutter;
   #hasEnded = false;
   #hasUnknownType = false;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
     this.rebuild = options.rebuild;
+    this.#cutter = new BlockCutter(options.group);
     this.#checks = new BlockChecks(options.slab.blocks.keyLookup);
   }
 
   /** Takes the next bytes of the snapshot. */
   push(bytes: Uint8Array): void {
-    let at = 0;
-    while (at < bytes.length && this.fault === null) {
-      at = this.#partialBytes === 0 ? this.#startBlock(bytes, at) : this.#continueBlock(bytes, at);
+    if (this.fault !== null) return;
+    for (const block of this.#cutter.cut(bytes)) {
+      if (this.#hasEnded) this.fault ??= 'TRUNCATED';
+      if (this.fault === null) this.#readBlock(block);
     }
+    this.fault ??= this.#cutter.fault;
     this.#checks.reset();
   }
 
   /** Ends the input. Sets `fault` unless the snapshot is complete and valid. */
   finish(): void {
     if (this.fault !== null) return;
-    if (!this.#hasEnded || this.#partialBytes > 0) this.fault = 'TRUNCATED';
+    if (!this.#hasEnded || this.#cutter.heldBytes > 0) this.fault = 'TRUNCATED';
     else if (this.#hasUnknownType && this.#matchesDigest()) this.fault = 'UNKNOWN_TYPE';
     else if (!this.#matchesHead()) this.fault = 'WRONG_CONTENT';
     else this.sessions.sortByUse();
   }
 
-  /** Reads a block that is complete in `bytes`, or starts to buffer it. */
-  #startBlock(bytes: Uint8Array, at: number): number {
-    const left = bytes.length - at;
-    if (left >= BLOCK_HEADER_BYTES) {
-      const header = this.#readHeader(bytes, at);
-      if (header === null) return bytes.length;
-      const size = BLOCK_HEADER_BYTES + header.bodyBytes;
-      if (left >= size) {
-        this.#readBlock(bytes, at, header);
-        return at + size;
-      }
-    }
-    this.#partial = new Uint8Array(Math.max(left, BLOCK_HEADER_BYTES));
-    this.#partial.set(bytes.subarray(at));
-    this.#partialBytes = left;
-    return bytes.length;
-  }
-
-  /** Appends to the buffered block, and reads it once it is complete. */
-  #continueBlock(bytes: Uint8Array, at: number): number {
-    if (this.#partialBytes < BLOCK_HEADER_BYTES) {
-      return this.#collect(bytes, at, BLOCK_HEADER_BYTES);
-    }
-    const header = this.#readHeader(this.#partial, 0);
-    if (header === null) return bytes.length;
-    const size = BLOCK_HEADER_BYTES + header.bodyBytes;
-    const end = this.#collect(bytes, at, size);
-    if (this.#partialBytes === size) {
-      this.#readBlock(this.#partial, 0, header);
-      this.#partialBytes = 0;
-    }
-    return end;
-  }
-
-  #collect(bytes: Uint8Array, at: number, size: number): number {
-    if (this.#partial.length < size) {
-      const larger = new Uint8Array(size);
-      larger.set(this.#partial.subarray(0, this.#partialBytes));
-      this.#partial = larger;
-    }
-    const end = Math.min(bytes.length, at + size - this.#partialBytes);
-    this.#partial.set(bytes.subarray(at, end), this.#partialBytes);
-    this.#partialBytes += end - at;
-    return end;
-  }
-
-  #readHeader(bytes: Uint8Array, at: number): BlockHeader | null {
-    const header = readBlockHeader(bytes, at);
-    if (typeof header === 'string') this.fault = header;
-    else if (header.group !== this.#options.group) this.fault = 'WRONG_GROUP';
-    else if (header.number !== this.#blocks) this.fault = 'DAMAGED';
-    else if (this.#hasEnded) this.fault = 'TRUNCATED';
-    else return header;
-    return null;
-  }
-
-  #readBlock(bytes: Uint8Array, at: number, header: BlockHeader): void {
-    const bodyAt = at + BLOCK_HEADER_BYTES;
-    const end = bodyAt + header.bodyBytes;
-    this.#blocks++;
+  #readBlock({ kind, number, bodyCrc, bytes, at: bodyAt, end }: Block): void {
     if (
-      this.#checks.crcOf(bytes, bodyAt, end) !== header.bodyCrc ||
-      !this.#isExpected(header.kind)
+      this.#checks.crcOf(bytes, bodyAt, end) !== bodyCrc ||
+      !this.#isExpected(kind, number === 0)
     ) {
       this.fault = 'DAMAGED';
       return;
     }
-    switch (header.kind) {
+    switch (kind) {
       case BLOCK_KIND.HEAD:
         this.#readHead(bytes, bodyAt, end);
         return;
@@ -191,8 +129,7 @@ export class SnapshotReader {
   }
 
   /** The first block must be HEAD, and no other may be. */
-  #isExpected(kind: number): boolean {
-    const isFirst = this.#blocks === 1;
+  #isExpected(kind: number, isFirst: boolean): boolean {
     if (kind === BLOCK_KIND.HEAD || isFirst) return kind === BLOCK_KIND.HEAD && isFirst;
     const { featureLevel } = this.head!.settings;
     if (kind === BLOCK_KIND.RESULT) return featureLevel >= SINCE.wholeResults;

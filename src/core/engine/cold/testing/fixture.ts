@@ -4,7 +4,7 @@ import { Replica } from '../../../apply/testing/fixture.ts';
 import { reply, type Words } from '../../../apply/testing/fixture-words.ts';
 import { FEATURE_LEVEL_MAX } from '../../../capabilities.ts';
 import { USUAL_NAMED } from '../../../named-settings.ts';
-import { exportSnapshot } from '../export.ts';
+import { type FileRange, makeBlock, planExport } from '../export.ts';
 import { Batch, gather } from '../spill.ts';
 import { Sweep } from '../sweep.ts';
 
@@ -55,20 +55,22 @@ export class ColdReplica {
   }
 
   /** The full snapshot for a snapshot with stubs, or the name of a damaged file. */
-  export(snapshot: Uint8Array): Uint8Array | string {
-    const { group } = this.cold;
-    const steps = exportSnapshot({ group, file: 'snapshot', contentAt: 0, pieceBytes: 1000 });
+  export(snapshot: Uint8Array, pieceBytes = 1000): Uint8Array | string {
+    const read = ({ file, offset, length }: FileRange): Uint8Array =>
+      (this.files.get(file) ?? snapshot).subarray(offset, offset + length);
+    const steps = planExport(this.cold.group, { file: 'snapshot', offset: 0, length: pieceBytes });
     const parts: Uint8Array[] = [];
     let step = steps.next();
     while (step.done !== true) {
       const { value } = step;
-      if (value.kind === 'content') parts.push(value.bytes);
-      const file = value.kind === 'read' ? (this.files.get(value.file) ?? snapshot) : snapshot;
-      step = steps.next(
-        value.kind === 'read' ? file.subarray(value.offset, value.offset + value.length) : file,
-      );
+      if (value.kind === 'block') {
+        const bytes = makeBlock(value.block, read(value.block.source));
+        if (bytes === null) return value.block.source.file;
+        parts.push(bytes);
+      }
+      step = value.kind === 'read' ? steps.next(read(value)) : steps.next();
     }
-    return step.value ?? concatBytes(parts);
+    return step.value ? concatBytes(parts) : 'snapshot';
   }
 }
 

@@ -15,6 +15,7 @@ import {
   listDeclarations,
   readDefinition,
   stalledText,
+  withoutSkipping,
 } from '../core/features/search/public.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { countText } from '../terminal/progress.ts';
@@ -47,7 +48,7 @@ export const declarationsAt = (send: Send): Promise<Declaration[] | null> =>
 /** Equal for two spellings of one declaration. Redis hides the tuning of HNSW and the phonetic matcher, which change no result. */
 function meaningOf(declaration: Declaration): string {
   if (isAlias(declaration)) return JSON.stringify(declaration);
-  return JSON.stringify(readDefinition(0, declaration.slice(1)), (name, value) => {
+  return JSON.stringify(readDefinition(0, withoutSkipping(declaration).slice(1)), (name, value) => {
     if (['words', 'efRuntime', 'epsilon'].includes(name)) return undefined;
     if (name === 'phonetic') return value !== null;
     return value instanceof Set ? [...value].sort() : value;
@@ -94,7 +95,7 @@ export function reportStalled(names: readonly string[], account: Account): void 
 
 /** Returns why the cluster lacks the declaration afterwards, or null. */
 async function declare(send: Send, declaration: Declaration): Promise<string | null> {
-  const reply = await send(bytesOfWords(declaration));
+  const reply = await send(bytesOfWords(withoutSkipping(declaration)));
   if (reply.kind !== '-') return null;
   if (isSynonyms(declaration)) return escapeControls(textOf(reply)!);
   const held = (await declarationsAt(send))?.find(([, name]) => name === declaration[1]);

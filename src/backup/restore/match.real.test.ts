@@ -4,6 +4,7 @@ import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { newProgram, runProgram } from '../../cli/program.ts';
 import * as restoring from '../../cli/restore.ts';
 import { dump, EVERY_TYPE, FAR } from '../../cli/testing/every-type.ts';
+import { WrittenKeys } from '../../transfer/safety/written-keys.ts';
 import { Folder } from '../places/folder.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
@@ -242,3 +243,28 @@ test('--overwrite spares a queue that a producer creates during the restore', as
   expect(report).toEqual({ ...NONE, conflict: 2 });
   for (const key of ['jobs', 'text']) expect(await node.run(`LRANGE ${key} 0 -1`)).toEqual(['new']);
 });
+
+test.each([1, 3])(
+  'with %d groups, an undo writes queues last, and lists last of all',
+  async (groupCount) => {
+    const [node, { account }] = [await LoneNode.boot({ groupCount }), new Transcript()];
+    for (let at = 0; at < 8; at++)
+      await node.run(
+        `HSET job${at} f v`,
+        `RPUSH {q}list${at} 1`,
+        `ZADD {q}set${at} 1 a`,
+        `XADD {q}log${at} * a b`,
+      );
+    const job = { plan: await node.backUp(), account, target: new Target(node.client) };
+    const choices = { database: null, overwrites: false, isDryRun: false, move: null };
+    await node.run('FLUSHALL');
+    const [written, order] = [new WrittenKeys(), [] as string[]];
+    vi.spyOn(written, 'add').mockImplementation(async (_, key) => {
+      order.push(`${Buffer.from(key)}`.slice(0, -1));
+    });
+    await restoreMatching({ ...job, ...choices, written, pattern: Buffer.from('*') });
+    expect(order).toEqual(
+      ['job', '{q}log', '{q}set', '{q}list'].flatMap((it) => Array(8).fill(it)),
+    );
+  },
+);

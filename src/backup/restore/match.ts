@@ -36,7 +36,7 @@ import {
 } from './etcd-match.ts';
 import { commandsOf } from './fill.ts';
 import { digestOfItem, partsOf } from './parts.ts';
-import { ChangedQueues, isQueueType, mayHoldJobs } from './queues.ts';
+import { ChangedQueues, isQueue, mayHoldJobs, QUEUE_TYPES, typeOf } from './queues.ts';
 import { settled } from './settling.ts';
 import { type Job, type Target, Window } from './target.ts';
 
@@ -115,10 +115,14 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }
 
-/** Looks at all groups before the first write. It stops at queues. */
-async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
+/** Looks at all groups before the first write. It stops at queues with new jobs, and returns the groups that have queues. */
+async function checkAll(job: MatchJob, only: Matches | null): Promise<Set<GroupPlan>> {
   const { plan, target, account, move } = job;
-  const [changed, used] = [new ChangedQueues(), new Set<number>()];
+  const [changed, used, withQueues] = [
+    new ChangedQueues(),
+    new Set<number>(),
+    new Set<GroupPlan>(),
+  ];
   const window = new Window(BYTES_AT_ONCE);
   const looking = { ...job, isDryRun: true, overwrites: false };
   let seen = 0;
@@ -126,6 +130,7 @@ async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
     const { items } = only ?? (await matchesIn(job, group));
     for (const stored of items()) {
       used.add(stored.database);
+      if (isQueue(stored)) withQueues.add(group);
       const item = move === null ? stored : moved(stored, move);
       if (!mayHoldJobs(item) || isTooLong(item.key) || holdsLargePair(item)) continue;
       await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
@@ -137,14 +142,14 @@ async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
     await window.drain();
   }
   await changed.findNew(target, patternInCluster(job));
-  if (changed.count === 0) return;
+  if (changed.count === 0) return withQueues;
   for (const line of await changed.warning(target, used, job.overwrites))
     account.progress.say(line);
-  if (job.allowsJobLoss) return;
-  if (job.isDryRun)
-    return account.progress.say('Without --allow-job-loss, the restore stops here.');
-  if (await job.confirm?.()) return;
-  throw new BackupError('RESTORE_QUEUES_IN_USE', 'nothing was written');
+  if (job.allowsJobLoss) return withQueues;
+  if (job.isDryRun) account.progress.say('Without --allow-job-loss, the restore stops here.');
+  else if (!(await job.confirm?.()))
+    throw new BackupError('RESTORE_QUEUES_IN_USE', 'nothing was written');
+  return withQueues;
 }
 
 /** A pattern that matches all names which the restore writes. */
@@ -153,36 +158,57 @@ function patternInCluster({ pattern, move }: MatchJob): Uint8Array {
   return Buffer.from(`${escapePattern(latin1(move.prefix))}*`, 'latin1');
 }
 
+/**
+ * Queues come last, or a waiting worker would pop an id before its job is back. Lists follow the other queues,
+ * because their workers record a job in sorted sets and streams, which the restore could then not write.
+ */
 async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
-  const { plan, account, isDryRun } = job;
-  // Only one group is in memory at a time, so several are replayed twice.
+  const { plan } = job;
+  // Only one group is in memory at a time, so several are replayed for each pass.
   const only = plan.groups.length === 1 ? await matchesIn(job, plan.groups[0]!) : null;
-  await checkAll(job, only);
-  const window = new Window(BYTES_AT_ONCE);
+  const withQueues = await checkAll(job, only);
   const missed = new Set<string | null>();
-  // Group 0 comes last, so that a refusal of etcd's API does not keep the other keys from coming back.
-  for (const group of plan.groups.toSorted((left, right) => right.group - left.group)) {
+  for (const group of plan.groups) {
     const matches = only ?? (await matchesIn(job, group));
-    let [done, total] = [0, 0];
-    for (const _ of matches.items()) total++;
-    for (const stored of matches.items()) {
-      const item = job.move === null ? stored : moved(stored, job.move);
-      await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
-        const verdict = await restoreItem(job, item);
-        const isChange = verdict === 'restored' || verdict === 'overwritten';
-        report[verdict]++;
-        if (isChange && !isDryRun) await job.written?.add(item.database, item.key, item.endsAt);
-        if (verdict === 'conflict' || (isDryRun && isChange)) {
-          const word = verdict === 'conflict' ? verdict : WORDS[verdict];
-          account.progress.print(`${word}\t${item.database}\t${printable(item.key)}`);
-        }
-        account.progress.show('restoring the keys', ++done, total);
-      });
-    }
-    await window.drain();
+    await restoreKeys(job, matches, (item) => !isQueue(item), report);
     if (job.move === null) await restoreHoldings(job, matches, missed);
+  }
+  // Group 0 comes last, so that a refusal of etcd's API does not keep the other keys from coming back.
+  for (const group of plan.groups.toReversed()) {
+    if (group.group !== CATALOG_GROUP && !withQueues.has(group)) continue;
+    const matches = only ?? (await matchesIn(job, group));
+    for (const type of withQueues.has(group) ? QUEUE_TYPES : [])
+      await restoreKeys(job, matches, (item) => typeOf(item) === type, report);
     if (group.group === CATALOG_GROUP) await restoreEtcd(job, matches.state, report);
   }
+}
+
+async function restoreKeys(
+  job: MatchJob,
+  { items }: Matches,
+  isDue: (item: Item) => boolean,
+  report: MatchReport,
+): Promise<void> {
+  const { account, isDryRun } = job;
+  const window = new Window(BYTES_AT_ONCE);
+  let [done, total] = [0, 0];
+  for (const stored of items()) total += Number(isDue(stored));
+  for (const stored of total === 0 ? [] : items()) {
+    if (!isDue(stored)) continue;
+    const item = job.move === null ? stored : moved(stored, job.move);
+    await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
+      const verdict = await restoreItem(job, item);
+      const isChange = verdict === 'restored' || verdict === 'overwritten';
+      report[verdict]++;
+      if (isChange && !isDryRun) await job.written?.add(item.database, item.key, item.endsAt);
+      if (verdict === 'conflict' || (isDryRun && isChange)) {
+        const word = verdict === 'conflict' ? verdict : WORDS[verdict];
+        account.progress.print(`${word}\t${item.database}\t${printable(item.key)}`);
+      }
+      account.progress.show('restoring the keys', ++done, total);
+    });
+  }
+  await window.drain();
 }
 
 /** Lets each holding bring back what the restored keys need, or report it as a gap. `missed` has the gaps of earlier groups. */
@@ -290,14 +316,14 @@ const holdsLargePair = (item: Item): boolean =>
 type Found = 'missing' | 'equal' | 'other' | 'queue';
 
 async function compare(target: Target, item: Item): Promise<Found> {
-  const { database, key, value, expiresAt } = item;
+  const { database, key, expiresAt } = item;
   const [type, at] = (await target.write(database, [
     ['TYPE', key],
     ['PEXPIRETIME', key],
   ]))!;
   if (type === 'none') return 'missing';
-  const other = isQueueType(`${type}`) ? 'queue' : 'other';
-  const ownType = value instanceof Uint8Array ? 'string' : value.type.name;
+  const other = QUEUE_TYPES.includes(`${type}`) ? 'queue' : 'other';
+  const ownType = typeOf(item);
   // Each renewal changes a lease, so one that exists is taken for the same.
   if (type === 'lease' && ownType === type) return 'equal';
   if (type !== ownType || at !== BigInt(expiresAt ?? -1)) return other;

@@ -12,15 +12,16 @@ import type { Item } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { Target } from './target.ts';
 
-const QUEUE_TYPES: readonly string[] = ['list', 'zset', 'stream'];
+/** A restore of some keys writes them in this order. */
+export const QUEUE_TYPES: readonly string[] = ['stream', 'zset', 'list'];
 const NAME_BYTES_SHOWN = 100;
 /** The key of a numbered job, or the counter of those numbers. The group is the queue's prefix. */
 const JOB_KEY = /^(.*:)(?:id|\d+)$/s;
 
-export const isQueueType = (name: string): boolean => QUEUE_TYPES.includes(name);
+export const typeOf = ({ value }: Item): string =>
+  value instanceof Uint8Array ? 'string' : value.type.name;
 
-const isQueue = ({ value }: Item): boolean =>
-  !(value instanceof Uint8Array) && isQueueType(value.type.name);
+export const isQueue = (item: Item): boolean => QUEUE_TYPES.includes(typeOf(item));
 
 /** Whether a conflict at this key can mean that a queue has new jobs. */
 export const mayHoldJobs = (item: Item): boolean => isQueue(item) || JOB_KEY.test(latin1(item.key));

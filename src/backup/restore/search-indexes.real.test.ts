@@ -121,6 +121,18 @@ test('a restore and an undo bring back synonyms, but add none to another index o
   expect(await undoAfter('FT.CREATE books SCHEMA other TEXT')).toEqual(new Map());
 });
 
+test('an undo brings back an index with SKIPINITIALSCAN, and can be repeated', async () => {
+  const [node, { account }] = [await LoneNode.boot(), new Transcript()];
+  await node.run('FT.CREATE i PREFIX 1 skipinitialscan SKIPINITIALSCAN SCHEMA t TEXT');
+  await node.run('HSET skipinitialscan:1 t red', 'HSET other t red');
+  const job = { plan: await node.backUp(), account, target: new Target(node.client) };
+  const choices = { database: null, overwrites: false, isDryRun: false, move: null };
+  await node.run('FLUSHALL');
+  for (const _ of [1, 2]) await restoreMatching({ ...job, ...choices, pattern: Buffer.from('*') });
+  expect(account.verdict()).toBeNull();
+  expect(`${await node.run('FT._DEFINITIONS')}`).toContain('PREFIX,1,skipinitialscan,SCHEMA');
+});
+
 test('a restore and the undo of a flush take an oversized document, which an existing index refuses', async () => {
   const source = await LoneNode.boot();
   const long = 'x'.repeat(DOCUMENT_MAX.WORD_BYTES + 1);

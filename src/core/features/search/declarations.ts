@@ -86,6 +86,23 @@ export const SPANS_GROUPS =
 export const isSame = (left: Declaration, right: Declaration): boolean =>
   left.length === right.length && left.every((word, at) => word === right[at]);
 
+/**
+ * An open cluster refuses SKIPINITIALSCAN once the keys are there, and the option changes no result (ADR 0120).
+ * The same word may also be a prefix or an attribute, so only the parser can tell which one to remove.
+ */
+export function withoutSkipping(it: Declaration): Declaration {
+  const skipsIn = (words: Declaration): number => {
+    const read = readDefinition(0, words.slice(1));
+    return typeof read === 'string' ? Number.NaN : read.options.filter(isSkipping).length;
+  };
+  for (let at = isIndex(it) ? it.length - 1 : 0; at > 1; at--) {
+    if (isSkipping(it[at]!) && skipsIn(it.toSpliced(at, 1)) < skipsIn(it)) it = it.toSpliced(at, 1);
+  }
+  return it;
+}
+
+const isSkipping = (word: string): boolean => word.toUpperCase() === 'SKIPINITIALSCAN';
+
 /** Returns the commands that turn one list of declarations into another. They delete no key. */
 export function commandsBetween(
   before: readonly Declaration[],

@@ -20,6 +20,7 @@ export {
   listDeclarations,
   SPANS_GROUPS,
   stalledText,
+  withoutSkipping,
 } from './declarations.ts';
 export {
   coversKey,

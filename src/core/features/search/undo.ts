@@ -19,6 +19,7 @@ import {
   isSame,
   isSynonyms,
   listDeclarations,
+  withoutSkipping,
 } from './declarations.ts';
 import { commandsOfCatalog, type SearchCatalog } from './definitions/catalog.ts';
 import { coversKey, type Definition } from './definitions/definition.ts';
@@ -56,13 +57,13 @@ export function* declareAgain(
     if (isSynonyms(it) && (!takesAll || addsNoTerm(it, own))) continue;
     const differs = isSynonyms(it)
       ? foreign.has(indexOf(it))
-      : own !== undefined && !isSame(own, it);
+      : own !== undefined && !isSame(withoutSkipping(own), withoutSkipping(it));
     if (differs && isIndex(it)) foreign.add(indexOf(it));
     const cause = differs
       ? 'it has another one of this name'
       : yield* whyMissing(it, built, target);
     if (cause === null) continue;
-    const command = bytesOfWords(it).map(printable).map(shellWord).join(' ');
+    const command = bytesOfWords(withoutSkipping(it)).map(printable).map(shellWord).join(' ');
     const text = `the cluster lacks ${declarationText(it, printable)}: ${cause}. It was: ${command}`;
     target.miss({ part, text });
   }
@@ -84,7 +85,7 @@ function* whyMissing(
     target.say(`would declare ${name}`);
     return null;
   }
-  const reply = yield* target.ask(bytesOfWords(it));
+  const reply = yield* target.ask(bytesOfWords(withoutSkipping(it)));
   if (reply.kind === '-') return target.printable(reply.value!);
   const cause = yield* whyUnbuilt(it, built, target);
   if (cause === null) target.say(`declared ${name}`);

@@ -31,7 +31,6 @@ import { CommandsFollow, RdbFile } from '../transfer/rdb/rdb-file.ts';
 import { RedisImport } from '../transfer/redis/from-redis.ts';
 import { Inventory } from '../transfer/redis/inventory.ts';
 import { guardImport } from '../transfer/redis/overwriting.ts';
-import { masterBySentinel } from '../transfer/redis/sentinel.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
 import { visitRedis, watchOf } from '../transfer/safety/secured-sources.ts';
@@ -142,14 +141,13 @@ async function fromRedis(text: string, flags: ImportFlags, account: Account): Pr
     const move = { redis: { ...redis, skipsModuleData }, flags, access, handshakes };
     return await runStep(step, move, account);
   }
-  const address = (await masterBySentinel(redis)) ?? url.address;
   const origin = originOf(redis, account);
   const inventory = new Inventory(origin, account);
   const guard = guardOf(flags, access, account.progress);
   const tally = { total: 0, copied: 0, skipped: 0 };
   let target: Target | null = null;
   try {
-    await inventory.take(address, { source: url.database, target: flags.db ?? null }, flags.match);
+    await inventory.take({ source: url.database, target: flags.db ?? null }, flags.match);
     target = await Target.open(to, flags.timeout, access);
     const { connection: cluster } = target;
     for (const { source, plan } of inventory.servers) {
@@ -159,8 +157,7 @@ async function fromRedis(text: string, flags: ImportFlags, account: Account): Pr
         Fence.openFor('redis', to, flags.timeout, access),
       );
     }
-    const visited = { name: origin.name, address, timeoutMs: flags.timeout };
-    await watchOf(guard, () => visitRedis(visited, handshakes)).admit();
+    await watchOf(guard, () => visitRedis(origin, handshakes)).admit();
     const masters = inventory.servers.length;
     const where = masters > 1 ? ` on ${masters} masters` : '';
     account.progress.say(`Redis has ${countText(tally.total, 'key')}${where}`);

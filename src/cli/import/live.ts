@@ -171,9 +171,7 @@ export async function runStep(step: Step, move: Move, account: Account): Promise
   const connection = new ClusterConnection(to, redis.timeoutMs, access);
   const { timeoutMs } = redis;
   const guard = guardOf(flags, access, account.progress);
-  const logins = watchOf(guard, async () =>
-    visitRedis({ name: origin.name, address: await origin.entry(), timeoutMs }, move.handshakes),
-  );
+  const logins = watchOf(guard, () => visitRedis(origin, move.handshakes));
   let fence: Fence | null = null;
   try {
     if (step === 'check') {

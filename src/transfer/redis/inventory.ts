@@ -25,10 +25,10 @@ export class Inventory {
     this.#account = account;
   }
 
-  /** `entry` is the server in the URL. With a pattern, the source is only the keys that match. */
-  async take(entry: Address, wish: Wish, pattern: string): Promise<void> {
+  /** With a pattern, the source is only the keys that match. */
+  async take(wish: Wish, pattern: string): Promise<void> {
     const account = this.#account;
-    const own = await this.#open(entry);
+    const own = await this.#open(await this.#origin.entry());
     for (const note of own.survey.notes) this.#account.progress.say(`note: ${note}`);
     if (own.survey.isInCluster === null)
       this.#miss(

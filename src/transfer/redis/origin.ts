@@ -1,5 +1,6 @@
 /** Finds the masters behind a Redis URL, also after a failover, and asks them how far they are. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConnectionOptions } from 'node:tls';
 import { EXIT } from '../../base/exit.ts';
 import { sha1Hex } from '../../base/sha1.ts';
@@ -9,7 +10,7 @@ import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText } from '../../terminal/progress.ts';
 import type { Commands } from '../connection.ts';
-import { isPassing, TransferFailure, unlessPassing } from '../failure.ts';
+import { isPassing, isRefused, TransferFailure, unlessPassing, unlessRefused } from '../failure.ts';
 import type { Origin, OriginKeys } from '../follow/origin.ts';
 import type { Counts } from '../safety/counts.ts';
 import { countModuleKeys } from './module-keys.ts';
@@ -24,11 +25,14 @@ import {
   SlotsMoving,
 } from './slots.ts';
 import { Source } from './source.ts';
-import { databasesIn, type Info, infoIn } from './survey.ts';
+import { databasesIn, fieldOf, type Info, infoIn } from './survey.ts';
 import type { RedisUrl } from './url.ts';
 
 /** How many replicas may lie between the URL and its master. */
 const HOPS_MAX = 4;
+/** A replica gets about a second to catch up with its master. */
+const LOOKS = 10;
+const LOOK_EVERY_MS = 100;
 
 export interface RedisAccess {
   readonly url: RedisUrl;
@@ -126,8 +130,43 @@ export class RedisOrigin implements Origin {
     return result;
   }
 
-  /** The server in the URL, or the master of that Sentinel. */
+  /**
+   * The server that has the source's keys: the one in the URL, or the master of that Sentinel. A replica
+   * counts only once it has all that its master has now, and its master is taken otherwise.
+   */
   async entry(): Promise<Address> {
+    const address = await this.#named();
+    const asking = this.using(address, (it) => it.send([['INFO'], ['HELLO', '2']]));
+    // A copy must also be protected if its source refuses this login, so that is no failure yet.
+    const [reply, hello] = (await asking.catch(unlessRefused)) ?? [];
+    if (reply === undefined) return address;
+    const info = infoIn(reply);
+    const role = info.get('role') ?? fieldOf(hello!, 'role') ?? 'master';
+    if (role === 'master' || info.has('apex_quota')) return address;
+    if (!info.has('role')) {
+      this.#note(`${serverAt(address)} is a replica, and may be out of date. It refused INFO`);
+      return address;
+    }
+    return await this.#replicaOrMaster().catch((error) => {
+      // The master may be out of this machine's reach.
+      if (!isPassing(error) && !isRefused(error)) throw error;
+      if (info.get('master_link_status') === 'up') return address;
+      const cause = `${serverAt(address)} is a replica whose link to its master is down, so it may be out of date`;
+      const remedy = 'If that master is gone for good, run REPLICAOF NO ONE on the replica.';
+      throw new TransferFailure(EXIT.UNAVAILABLE, `${cause}, and ${error.message} ${remedy}`);
+    });
+  }
+
+  async #replicaOrMaster(): Promise<Address> {
+    const { address } = (await this.masters())[0]!;
+    const offset = Number(infoIn(await this.#ask(address, ['INFO'])).get('master_repl_offset'));
+    for (let look = 1; ; look++, await sleep(LOOK_EVERY_MS)) {
+      const feeder = await this.feederOf(address, offset);
+      if (feeder !== address || look === LOOKS) return feeder;
+    }
+  }
+
+  async #named(): Promise<Address> {
     const mayBeSentinel = this.#role === null || this.#role === 'sentinel';
     const master = mayBeSentinel ? await masterBySentinel(this.access) : null;
     if (master !== null) this.#role = 'sentinel';
@@ -160,7 +199,7 @@ export class RedisOrigin implements Origin {
     for (const address of this.#known) {
       try {
         const isOfUrl = address === this.access.url.address;
-        return await this.#mastersBy(isOfUrl ? await this.entry() : address, HOPS_MAX);
+        return await this.#mastersBy(isOfUrl ? await this.#named() : address, HOPS_MAX);
       } catch (error) {
         if (!isPassing(error)) throw error;
         failure ??= error;

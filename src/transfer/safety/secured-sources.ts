@@ -1,12 +1,13 @@
 /** Visits a live source as a client without a login, to learn whether its copy must ask for one. */
 import type { ConnectionOptions } from 'node:tls';
 import { EXIT } from '../../base/exit.ts';
-import { type Address, addressText } from '../../client/address.ts';
+import { addressText } from '../../client/address.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { type EtcdAccess, EtcdClient } from '../etcd/client.ts';
 import { TransferFailure, unlessPassing } from '../failure.ts';
 import { lossOf } from '../redis/advice.ts';
+import type { RedisOrigin } from '../redis/origin.ts';
 import { closedIn, OPEN } from './exposure.ts';
 import type { CopyGuard, Guarded } from './open-copy.ts';
 
@@ -36,11 +37,9 @@ async function judge(
   return isOpen === false ? source : { ...open, needsCertificate: isOpen === null };
 }
 
-export function visitRedis(
-  { name, address, timeoutMs }: { name: string; address: Address; timeoutMs: number },
-  handshakes: Handshakes,
-): Promise<Guarded> {
-  return judge({ name, exposure: closedIn('redis') }, handshakes, async (tls) => {
+export async function visitRedis(origin: RedisOrigin, handshakes: Handshakes): Promise<Guarded> {
+  const [{ name }, { timeoutMs }, address] = [origin, origin.access, await origin.entry()];
+  return await judge({ name, exposure: closedIn('redis') }, handshakes, async (tls) => {
     const connection = new RespConnection(address, { timeoutMs, tls });
     try {
       // Redis checks rights first, so any other error, such as MOVED, means that the read is allowed.

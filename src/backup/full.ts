@@ -40,7 +40,10 @@ export interface Written {
 }
 
 export interface FullJob
-  extends Pick<FullManifest, 'cluster' | 'origin' | 'incomplete' | 'hasOldUsers'> {
+  extends Pick<
+    FullManifest,
+    'cluster' | 'origin' | 'incomplete' | 'hasOldUsers' | 'needsCertificate'
+  > {
   readonly place: Place;
   readonly name: string;
   readonly groups: number;
@@ -55,10 +58,11 @@ export async function writeFull(
   job: FullJob,
   snapshotOf: (group: number) => Promise<GroupSnapshot>,
 ): Promise<Written> {
-  const { place, name, cluster, origin, incomplete, hasOldUsers } = job;
+  const { place, name, cluster, origin, incomplete, hasOldUsers, needsCertificate } = job;
+  const access = { hasOldUsers, needsCertificate };
   const writer = new FileWriter();
   const groups: FullManifest['groups'][number][] = [];
-  const manifest = { kind: 'full' as const, cluster, origin, incomplete, hasOldUsers, groups };
+  const manifest = { kind: 'full' as const, cluster, origin, incomplete, ...access, groups };
   let standby: string | null = null;
   async function* chunks() {
     yield writer.header;
@@ -137,7 +141,10 @@ export function takeFull(
 ): Promise<Written> {
   const { source, allowsIncomplete } = taking;
   const whole = { ...job, cluster: source.cluster, groups: source.groups, allowsIncomplete };
-  return patiently(taking, (snapshotOf) => writeFull(whole, snapshotOf));
+  return patiently(taking, async (snapshotOf) => {
+    const needsCertificate = (await source.needsCertificate()) || undefined;
+    return await writeFull({ ...whole, needsCertificate }, snapshotOf);
+  });
 }
 
 /** Runs `use` again if a node fails. Another node's snapshot has other bytes, so none can be kept. */

@@ -83,6 +83,8 @@ export interface FullManifest extends Common {
   readonly incomplete?: string | undefined;
   /** `recover` has left out entries that changed, or may have changed, users or revocations. */
   readonly hasOldUsers?: true | undefined;
+  /** The cluster admitted only clients with a certificate. */
+  readonly needsCertificate?: true | undefined;
   readonly groups: readonly (GroupState & Section)[];
 }
 

@@ -88,6 +88,20 @@ export class Source {
     return source;
   }
 
+  /** Whether the nodes admit only clients with a certificate. Without one, this tool could not have reached such nodes. */
+  async needsCertificate(): Promise<boolean> {
+    const { tls, login } = this.#access;
+    if ((tls?.certFile ?? null) === null) return false;
+    const stranger = { tls: { ...tls!, certFile: null, keyFile: null }, login };
+    try {
+      await Source.open(this.#addresses, stranger, this.#reader);
+      return false;
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.code === 'UNAVAILABLE') throw error;
+      return error.code === 'TLS_FAILED';
+    }
+  }
+
   /** Whether every group has given a position, and so has said whether it is complete. */
   get hasHeardAll(): boolean {
     return Object.keys(this.incomplete).length === this.groups;

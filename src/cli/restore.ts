@@ -256,7 +256,7 @@ async function restore(
       ? `before revision ${revisionsText(before)}`
       : `as of ${timeText(plan.time)}`;
     account.progress.say(`reading cluster ${plan.archive.id} ${when}`);
-    if (match !== undefined || flags.keepUsers) await login.demandClosed(job);
+    await login.demandClosed(job, match === undefined && !flags.keepUsers);
     if (match === undefined) {
       const secure = async (users: readonly string[]): Promise<void> => {
         if (await login.secure(users)) await target.replaceClient(newClient());

@@ -5,7 +5,8 @@
  *    the cluster's own still come at the end, so that they cannot lock the restore out.
  * 2. A restore without a login first adds an admin for itself, with a random password, and removes it
  *    when it ends. One that a killed restore has left is removed by the next.
- * 3. A restore that sets no users cannot close the cluster, so it refuses an open one.
+ * 3. A restore that sets no users cannot close the cluster, so it refuses an open one. So does one whose
+ *    users leave keys open that only a certificate has protected.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Access, AccessError } from '../../client/access.ts';
@@ -13,7 +14,13 @@ import { RespCaller } from '../../client/resp-caller.ts';
 import { nameIn } from '../../core/access/record.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
-import { CLOSED, exposureOf, type Reached } from '../../transfer/safety/exposure.ts';
+import {
+  CLOSED,
+  exposureOf,
+  isMoreOpen,
+  OPEN,
+  type Reached,
+} from '../../transfer/safety/exposure.ts';
 import { CopyGuard, newPassword, wordsToAddAdmin } from '../../transfer/safety/open-copy.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { shortId } from '../manifest.ts';
@@ -40,13 +47,19 @@ export class RestoreLogin {
   }
 
   /** Rule 3. A cluster's own backup is no copy, and its operator may have opened it since. */
-  async demandClosed(job: Job): Promise<void> {
+  async demandClosed(job: Job, setsUsers: boolean): Promise<void> {
+    const { archive, groups } = job.plan;
+    const fulls = [groups[0]!.bases[0], archive.fulls.at(-1)];
+    const needsCertificate = fulls.some((it) => it?.manifest.needsCertificate === true);
+    if (setsUsers && !needsCertificate) return;
     if (!(await this.#guard.isMoreOpenThan({ name: SOURCE_NAME, exposure: CLOSED }))) return;
     const status = await job.target
       .status(0)
       .catch(expecting('FORBIDDEN', 'READ_ONLY', 'WRONG_VERSION', 'FEATURE_LEVEL_TOO_LOW'));
-    if (!(status instanceof BackupError) && shortId(status.cluster) === job.plan.archive.id) return;
-    const source = { name: SOURCE_NAME, exposure: await latestExposure(job) };
+    if (!(status instanceof BackupError) && shortId(status.cluster) === archive.id) return;
+    const exposure = await latestExposure(job);
+    if (setsUsers && !isMoreOpen(exposure, CLOSED)) return;
+    const source = { name: SOURCE_NAME, exposure: setsUsers ? OPEN : exposure, needsCertificate };
     if (await this.#guard.isMoreOpenThan(source)) throw this.#guard.refusal(source);
   }
 

@@ -38,18 +38,18 @@ test('a user that the source has removed cannot log in at the other site', async
   ]);
 });
 
-test("a standby's copy of a user loses an old password at once, and its own user stays", async () => {
+test("a standby's user follows its namesake at once, and one that the source lacks stays", async () => {
   const { source, target, follow, caughtUp, miss } = await start(1, 1);
   const copies = ['live', 'missed'].map((name) => `ACL SETUSER ${name} on ${OWN} ~* +@read`);
-  await source.run(...copies, `ACL SETUSER own on ${THEIRS}`);
-  await target.run(...copies, `ACL SETUSER own on ${OWN}`);
+  await source.run(...copies, `ACL SETUSER unlike on ${THEIRS}`);
+  await target.run(...copies, ...['own', 'unlike'].map((it) => `ACL SETUSER ${it} on ${OWN}`));
   const own = await target.run('ACL GETUSER own');
   await follow();
-  await source.run(`ACL SETUSER live resetpass ${THEIRS}`, 'ACL SETUSER own off');
+  await source.run(`ACL SETUSER live resetpass ${THEIRS}`);
   await miss(() => source.run('ACL SETUSER missed off'));
   await follow();
   await caughtUp();
-  for (const line of ['ACL GETUSER live', 'ACL GETUSER missed'])
+  for (const line of ['ACL GETUSER live', 'ACL GETUSER missed', 'ACL GETUSER unlike'])
     expect(await target.run(line)).toEqual(await source.run(line));
   expect(await target.run('ACL GETUSER own')).toEqual(own);
 });

@@ -176,11 +176,7 @@ export class ClusterImporter {
       for (const { replica } of tails) demandHoldingsFit(replica.state, fence, this.#account);
       // Only the snapshots tell of a seal, and the target may have been promoted while they loaded.
       this.#demandUnused(await fence.statuses());
-      const logins = guardedCluster(this.#origin.name, tails[0]!.replica.state);
-      await this.#guard.admit({
-        ...logins,
-        needsCertificate: await this.#origin.needsCertificate(),
-      });
+      await this.#guard.admit(await guardedCluster(this.#origin, tails[0]!.replica.state));
       this.#explain();
       const own = memoryOfStores(tails.map(({ replica }) => replica.state));
       const smaller = smallerHomeText(fence, await memoryOf(fence), own);
@@ -211,7 +207,7 @@ export class ClusterImporter {
     const shared: Mirroring = {
       sink,
       connection: this.#connection,
-      admit: (state) => this.#guard.admit(guardedCluster(this.#origin.name, state), true),
+      admit: async (state) => this.#guard.admit(await guardedCluster(this.#origin, state), true),
       cluster: this.#origin.source.cluster,
       tails: this.#tails,
       notes: this.#keyNotes,

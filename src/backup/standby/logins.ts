@@ -13,12 +13,13 @@ import {
 import type { CopyGuard, Guarded } from '../../transfer/safety/open-copy.ts';
 import { adviceAt, namesOf } from '../../transfer/switch-over/advice.ts';
 import { usersInForce } from '../contents.ts';
+import type { ClusterOrigin } from './origin.ts';
 import { awaitingIn, usersIn } from './users.ts';
 
 /** `state` is that of the source's group 0. */
-export function guardedCluster(name: string, state: StoreState): Guarded {
-  const users = usersInForce(state);
-  return { name, exposure: exposureOf(users), users };
+export async function guardedCluster(origin: ClusterOrigin, state: StoreState): Promise<Guarded> {
+  const [users, needsCertificate] = [usersInForce(state), await origin.source.needsCertificate()];
+  return { name: origin.name, exposure: exposureOf(users), users, needsCertificate };
 }
 
 /** Tells the same without a snapshot. It needs an admin at the source. */

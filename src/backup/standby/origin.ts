@@ -29,7 +29,7 @@ import { Fence } from '../../transfer/follow/fence.ts';
 import type { Origin, OriginKeys } from '../../transfer/follow/origin.ts';
 import { demand } from '../../transfer/follow/scan.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
-import { type Reached, sightOfCluster } from '../../transfer/safety/exposure.ts';
+import type { Reached } from '../../transfer/safety/exposure.ts';
 import { commandText, namesOf, type Reach } from '../../transfer/switch-over/advice.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
 import { BackupError, expecting } from '../failure.ts';
@@ -69,12 +69,6 @@ export class ClusterOrigin implements Origin {
       cluster,
       progress,
     );
-  }
-
-  /** Only an importer that has a certificate can have reached a source that demands one. */
-  async needsCertificate(): Promise<boolean> {
-    if ((this.#cluster.access.tls?.certFile ?? null) === null) return false;
-    return (await sightOfCluster(this.#cluster)) === 'certificate';
   }
 
   /** Opens a fence to the source. The caller closes the fence. */

@@ -1,13 +1,14 @@
 /**
  * The users of a standby (ADR 0076).
  *
- * 1. The source's users wait in a record until the standby opens. They then replace their namesakes.
+ * 1. The source's users wait in a record until the standby opens. They are then all set.
  * 2. Opening removes nobody. So a user that the source removes is removed from the standby at once.
  * 3. A site that goes back loses the users that the active site lacks.
  * 4. Neither rule 2 nor rule 3 removes the tool's own login, which might be the last admin.
  * 5. A certificate that the source revokes is revoked at the standby at once, and stays so.
- * 6. A user of the standby that is equal to the source's changes with it at once, unless it is the tool's
- *    login. Otherwise an old password or right would go on reading the copy.
+ * 6. A user of the standby becomes equal to its namesake in the source at once, unless it is the tool's login.
+ *    Otherwise an old password or right would go on reading the copy. Whether a client needs a login
+ *    at all is left to the guard of open copies.
  */
 
 import { promotedLines } from '../../core/access/promotion.ts';
@@ -33,7 +34,7 @@ export async function awaitingIn(fence: Fence): Promise<string[] | null> {
   return reply && (textOf(reply)!.match(/[^\n]+/g) ?? []);
 }
 
-/** Rules 2 and 6, for a change of the source's users. */
+/** Rules 2 and 6, at the start and for each change of the source's users. */
 export async function followUsers(
   sink: CommandSink,
   { before, after }: Record<'before' | 'after', readonly string[]>,
@@ -41,20 +42,23 @@ export async function followUsers(
 ) {
   const { fence } = sink;
   await removeUsers(sink, absentFrom(after, before), progress);
-  const changed = after.filter((line) => hasOtherIn(before, line));
-  if (changed.length === 0) return;
+  if (after.length === 0) return;
   const own = await usersIn(fence);
   const login = textOf(await fence.demand(['ACL', 'WHOAMI']));
-  const copied = own.filter((line) => before.some((it) => isSameUser(it, line))).map(nameIn);
-  for (const line of changed) {
+  for (const line of after.filter((it) => hasOtherIn(own, it))) {
     const name = nameIn(line);
-    if (name === login || !copied.includes(name) || wouldOpen(own, line)) continue;
+    if (name === login && hasOtherIn(before, line))
+      progress.say(
+        `note: the source has changed the user ${name}, the importer's login at ${fence.name}. Change it there too`,
+      );
+    const closes = own.some((it) => nameIn(it) === name && wouldOpen([line], it));
+    if (name === login || closes || wouldOpen(own, line)) continue;
     if (!(await sink.isIntact())) throw new Overtaken();
     const reply = await fence.demand(wordsToSetUser(line)).catch(unlessRefused);
     progress.say(
       reply === null
-        ? `note: the source has changed the user ${name}, but ${fence.name} refused that change`
-        : `changed the user ${name} at ${fence.name}, as its source has done`,
+        ? `note: the user ${name} differs from the source's, and ${fence.name} refused to change it`
+        : `changed the user ${name} at ${fence.name} to be as its source's`,
     );
   }
 }

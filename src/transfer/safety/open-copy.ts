@@ -143,9 +143,12 @@ export class CopyGuard {
     return needsCertificate === true && (await sightOfCluster(this.target)) !== 'certificate';
   }
 
-  refusal({ name }: Guarded): TransferFailure {
-    const cause = `${name} needs a login, but ${this.name} lets clients in without one, so everybody could read the copy.`;
-    return new TransferFailure(EXIT.PRECONDITION_FAILED, `${cause} ${this.#advice}`);
+  refusal({ name, needsCertificate }: Guarded): TransferFailure {
+    const cause = `${name} needs a ${needsCertificate ? 'certificate' : 'login'}, but ${this.name} lets clients in without one, so everybody could read the copy.`;
+    const flag = needsCertificate
+      ? ' Start it with --tls-client-auth require, or let it ask for a login.'
+      : '';
+    return new TransferFailure(EXIT.PRECONDITION_FAILED, `${cause}${flag} ${this.#advice}`);
   }
 
   /** Rule 4. */

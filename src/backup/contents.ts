@@ -27,8 +27,9 @@ import {
 import { logicalBytesOf } from '../core/engine/table/table.ts';
 import { Draft } from '../core/engine/transactions/draft.ts';
 import { AWAITING_USERS_RECORD } from '../core/features/follow/public.ts';
-import { revisionIn } from '../core/features/leases/public.ts';
+import { LEASE_MS_MAX, revisionIn } from '../core/features/leases/public.ts';
 import { NOTIFICATIONS_RECORD } from '../core/features/settings/public.ts';
+import type { Words } from '../core/features/talk.ts';
 import { isSameValue } from '../core/named-settings.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
 import { valuesIn } from '../core/setting-stores.ts';
@@ -46,7 +47,7 @@ export interface Item {
   readonly endsAt: number | null;
   /** What it counts towards the quota. */
   readonly bytes: number;
-  /** It is a lease, or attached to one. Its holder is gone or has lost it, so it is not restored. */
+  /** It is a lease, or attached to one. Its holder has lost it, so it is not restored as it is. */
   readonly isLeased: boolean;
 }
 
@@ -89,6 +90,16 @@ export function leasedAmong(state: StoreState, records: Iterable<RecordView>) {
     return isLease(record) || names?.has(latin1(bytes.subarray(keyAt, keyAt + keyBytes))) === true;
   };
 }
+
+/** Takes a lease for nobody: without an owner, and under a new token. Its former holder may still be at work. */
+export const wordsToBlock = (key: Uint8Array, leftMs: number, value: Uint8Array): Words => [
+  'LEASE',
+  'GRANT',
+  key,
+  Math.min(Math.max(1, Math.ceil(leftMs)), LEASE_MS_MAX),
+  'VALUE',
+  value,
+];
 
 /** By the clocks, as PEXPIRETIME reports it. */
 export function expiryOf({ leaseClock, clockOffset }: StoreState, record: RecordView) {

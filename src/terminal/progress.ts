@@ -18,7 +18,7 @@ export function sizeText(bytes: number): string {
 }
 
 export const leasedText = (count: number): string =>
-  `note: leases and their keys are left out; there ${count === 1 ? 'is' : 'are'} ${count}`;
+  `note: leases lose their holders and their keys, and stay taken for the time that they had left; there ${count === 1 ? 'is' : 'are'} ${count}`;
 
 export const countText = (count: number, one: string, many = `${one}s`): string =>
   `${count} ${count === 1 ? one : many}`;

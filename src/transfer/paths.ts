@@ -10,7 +10,7 @@ import { nameOfPart, PARTS } from './account.ts';
 /**
  *   carried   The copy has the part. Whatever of it is missing is a gap.
  *   gap       The path cannot carry the part, so a source that has it makes a gap.
- *   ended     Leases end with their cluster, so their keys count as expired.
+ *   ended     Leases lose their holders, so their keys count as expired. Each stays taken for its remaining time.
  *   apart     The part is not data, and the target keeps its own.
  *   none      No source of this path has the part.
  */

@@ -1,13 +1,15 @@
 /** Writes a replica's keys and holdings to a closed cluster, by the ring of that cluster. */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { assert } from '../../base/assert.ts';
+import type { Collection } from '../../core/commands/collection.ts';
 import type { Lane, LaneKey } from '../../core/features/holding.ts';
+import { grantOf } from '../../core/features/leases/public.ts';
 import type { Question } from '../../core/features/talk.ts';
 import type { RespReply } from '../../core/protocol/resp/client.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { Batcher } from '../../transfer/batcher.ts';
 import { CollectionCommands } from '../../transfer/commands.ts';
-import type { Item } from '../contents.ts';
+import { type Item, wordsToBlock } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { fitsRequest } from '../large-pairs.ts';
 import { partsOf } from './parts.ts';
@@ -29,7 +31,7 @@ interface Strings {
 /** What a group of the target should hold. */
 interface Expected {
   lasting: number;
-  /** These keys lack an element, which may have been their only one, or their last to expire. */
+  /** These keys are leases, or lack an element, which may have been their only one, or their last to expire. */
   unsure: number;
   readonly expiresAt: number[];
 }
@@ -124,6 +126,14 @@ export class Filler {
   async writeAll(to: number | Lane, commands: Iterable<Words>): Promise<void> {
     if (typeof to === 'number') return await this.#addAll(to, 0, commands);
     for (const words of commands) await this.#addToLane(to, words);
+  }
+
+  /** Takes a lease for nobody. `leftMs` counts from now, so it may have ended by the final check. */
+  block({ key, database, value }: Item, leftMs: number): Promise<void> {
+    const group = this.ring.ownerOf(key, 0, key.length);
+    this.#expected[group]!.unsure++;
+    const words = wordsToBlock(key, leftMs, grantOf(value as Collection).value);
+    return this.#addAll(group, database, [words]);
   }
 
   /** Like `add`, for a key of a holding. */

@@ -74,13 +74,16 @@ test.each([1, 4])(
   },
 );
 
-test.each([2, 1000])('a lease and its %d keys are left out', async (count) => {
+test.each([2, 1000])('a lease stays taken for nobody, without its %d keys', async (count) => {
   const [source, target] = await boot();
   const keys = Array.from({ length: count }, (_, at) => `service/${at}`);
-  await source.lease('lease', 'left', ...keys);
+  const token = await source.lease('lease', 'left', ...keys);
   await source.run('SET left 2', 'SET plain 1');
   expect(await target.restore(await source.backUp())).toMatchObject({ keys: 2, leased: count + 1 });
-  expect(((await target.run('KEYS *')) as string[]).sort()).toEqual(['left', 'plain']);
+  expect(((await target.run('KEYS *')) as string[]).sort()).toEqual(['lease', 'left', 'plain']);
+  expect(await target.lease('lease')).toBeNull();
+  await expect(target.run(`LEASE RENEW lease ${token} 1`)).rejects.toThrow(/NOLEASE/);
+  expect(await target.run('TTL lease')).toBeGreaterThan(400);
 });
 
 test.each([1, 4])('indexes and notifications come back in %d groups', async (groupCount) => {
@@ -277,10 +280,11 @@ test.each([1, 4])('%d groups that await a restore refuse clients until it ends',
 
   await target.restore(plan);
   expect(restoreWarnings(daemon.node.state)).toEqual([]);
+  expect(await target.run('DEL lock')).toBe(1);
   expect(await target.lease('lock')).toBeGreaterThan(token);
   const third = await LoneNode.boot();
   await third.restore(await target.backUp());
-  await source.run('DEL lock');
+  for (const node of [source, third]) await node.run('DEL lock');
   expect(await dump(third.client)).toEqual(await dump(source.client));
 });
 
@@ -319,7 +323,7 @@ test.each([
   await stop();
   const report = await target.restore(planLatest(await archiveIn(place)));
   expect(report).toMatchObject({ leased: 2, indexes: 1 });
-  await source.run('DEL lock');
+  for (const node of [source, target]) await node.run('DEL lock');
   expect(await dump(target.client)).toEqual(await dump(source.client));
   expect(await target.run('ACL LIST')).toEqual(await source.run('ACL LIST'));
   expect(target.members[0]!.daemon.node.state.groups[0]!.store.settings!.featureLevel).toBe(to);
@@ -333,6 +337,7 @@ test('fencing tokens rise over two restores of one backup into different cluster
   let token = await source.lease('lock');
   for (const target of [first, second]) {
     await target.restore(plan);
+    await target.run('DEL lock');
     const next = await target.lease('lock');
     expect(next).toBeGreaterThan(token);
     token = next;

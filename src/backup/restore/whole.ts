@@ -42,6 +42,7 @@ import { shortId } from '../manifest.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
+import { typeOf } from './queues.ts';
 import { bytesBesideKeys, chooseQuota, enlargeQuota, hasEqualRoom, isQuotaFree } from './quota.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import { settled } from './settling.ts';
@@ -341,7 +342,13 @@ class WholeRestore {
       total += bytes;
     }
     const kept = items().filter((item) => fateOf(item, now) === 'keys');
-    return () => this.#write(kept, total, (item) => this.#filler.add(item));
+    return async () => {
+      await this.#write(kept, total, (item) => this.#filler.add(item));
+      for (const item of this.report.leased === 0 ? [] : items()) {
+        if (typeOf(item) === 'lease' && !isTooLong(item.key))
+          await this.#filler.block(item, item.endsAt! + state.clockOffset - time);
+      }
+    };
   }
 
   async #write<Key extends { readonly bytes: number }>(

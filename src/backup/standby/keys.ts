@@ -14,7 +14,7 @@ import { HEAD_ONLY, isLease, type RecordView } from '../../core/engine/table/rec
 import { POSITION_BYTES_MAX } from '../../core/features/follow/public.ts';
 import type { Gap } from '../../core/features/gap.ts';
 import type { Write } from '../../core/features/holding.ts';
-import { grantOf, revisionIn } from '../../core/features/leases/public.ts';
+import { grantOf, LEASE_MS_MAX, revisionIn } from '../../core/features/leases/public.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { KEY_BYTES_MAX, PAGES } from '../../core/types.ts';
@@ -24,9 +24,6 @@ import { fitsRequest, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { commandsOf } from '../restore/fill.ts';
 import { editsOf, type Image, imageOf } from './edits.ts';
-
-/** The longest time to live that LEASE GRANT accepts. */
-const LEASE_MS_MAX = 2 ** 40;
 
 const keyOf = ({ bytes, keyAt, keyBytes }: RecordView): Uint8Array =>
   bytes.subarray(keyAt, keyAt + keyBytes);

@@ -171,10 +171,10 @@ test("a cut-over brings users, scripts, functions, indexes, leases and etcd's ke
   expect(await target.lease('{l}ock')).toBeGreaterThan(token);
 });
 
-test('a source opens again if the cut-over fails, and a promotion ends our own leases', async () => {
+test('a source opens again if the cut-over fails, and a promotion takes our own leases from their holders', async () => {
   const { source, target, progress, sides, follow, caughtUp, ended } = await start(1, 1);
   await source.run('SET kept 1');
-  await source.lease('lock', 'held');
+  const token = await source.lease('lock', 'held');
   await etcd(source, 'lease/grant', { ID: 7, TTL: 600 });
   await Promise.all([putEtcd(source, 'kept'), putEtcd(source, 'held', '', 7)]);
   await follow();
@@ -193,6 +193,10 @@ test('a source opens again if the cut-over fails, and a promotion ends our own l
   expect(progress.lines.join('\n')).toMatch(
     /group 0: the standby has the entries up to \d+; writes after/,
   );
+  expect(await target.lease('lock')).toBeNull();
+  await expect(target.run(`LEASE RENEW lock ${token} 1`)).rejects.toThrow(/NOLEASE/);
+  expect(await target.run('TTL lock')).toSatisfy((left: number) => left > 400 && left < 700);
+  await target.run('DEL lock');
   expect(`${await target.run('KEYS *')} ${await target.run('GET kept')}`).toBe('kept 3');
   const [before, after] = [await allOfEtcd(source), await allOfEtcd(target)];
   const { time } = await sides.fence.status(0);

@@ -1,9 +1,12 @@
 /** Gives the switch-over machine (core/switch-over/step.ts) what it needs between two clusters. */
 
+import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { etcdScanOf, restartLeases } from '../../core/features/etcd/public.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import { awaitBuilds, declarationText, stalledText } from '../../core/features/search/public.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
 import { spanOf, type Tip } from '../../core/switch-over/marks.ts';
+import { floorOf } from '../../core/switch-over/promote.ts';
 import {
   followsOnly,
   hasWholeCopy,
@@ -14,24 +17,27 @@ import {
   type Statuses,
 } from '../../core/switch-over/status.ts';
 import { DATABASES } from '../../core/types.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
+import { leasedText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
 import type { Account } from '../../transfer/account.ts';
+import { argumentsOf } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { demandWhole } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { demandEqual } from '../../transfer/follow/contents.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
-import { keysOf } from '../../transfer/follow/scan.ts';
+import { demand, keysOf } from '../../transfer/follow/scan.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { PATHS } from '../../transfer/paths.ts';
+import { replyAt } from '../../transfer/redis/survey.ts';
 import { demandRoom, noteLimits } from '../../transfer/safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
 import { drive } from '../../transfer/switch-over/drive.ts';
 import { converse, serverOf } from '../../transfer/talk.ts';
+import { wordsToBlock } from '../contents.ts';
 import { demandComplete } from '../incomplete.ts';
 import { writerOf } from './holdings.ts';
 import type { Lookout } from './lookout.ts';
@@ -176,9 +182,8 @@ export async function promote(promotion: Promotion, account: Account): Promise<v
   };
   const endLeases = async (statuses: Statuses, floor: number): Promise<void> => {
     const sink = new CommandSink(fence, statuses);
-    const leases = await removeLeases(sink, connection);
-    if (leases > 0)
-      account.progress.say(`ended ${countText(leases, 'lease')}, and removed their keys`);
+    const leases = await withdrawLeases(sink, connection, statuses);
+    if (leases > 0) account.progress.say(leasedText(leases));
     // etcd's first keys arrive before the position that tells of them.
     const hasEtcd =
       marksOf(statuses).some(({ facts }) => (facts?.etcdRevision ?? 0) > 0) ||
@@ -208,21 +213,39 @@ export async function promote(promotion: Promotion, account: Account): Promise<v
 }
 
 /**
- * Removes our own leases with their keys, because the source may have granted them to others since (ADR
- * 0035). Returns their number.
+ * Takes our own leases from their holders, because the source may have granted them to others since (ADR
+ * 0035). Their keys go, and each stays taken for the time that it had left at the standby's last write. Returns their number.
  */
-async function removeLeases(sink: CommandSink, connection: ClusterConnection): Promise<number> {
+async function withdrawLeases(sink: CommandSink, cluster: ClusterConnection, statuses: Statuses) {
+  const { time: now } = statuses[0]!;
+  const times = marksOf(statuses).flatMap(({ facts }) => facts?.time ?? []);
+  const since = times.length === 0 ? now : Math.min(now, Math.max(...times));
+  sink.raiseRevision(floorOf(statuses));
   let leases = 0;
-  for (let database = 0; database < DATABASES; database++) {
-    connection.database = database;
-    for await (const keys of keysOf(connection, 'leases')) {
-      for (const key of keys) {
-        sink.write(sink.fence.ring.ownerOf(key, 0, key.length), ['DEL', key], database);
-        leases++;
+  for (cluster.database = 0; cluster.database < DATABASES; cluster.database++) {
+    for await (const keys of keysOf(cluster, 'leases')) {
+      const questions = keys.flatMap((key) => [
+        ['PEXPIRETIME', key],
+        ['LEASE', 'INFO', key],
+      ]);
+      const replies = keys.length === 0 ? [] : await demand(cluster, questions);
+      for (const [at, key] of keys.entries()) {
+        const leftMs = Number(textOf(replies[2 * at]!)) - since;
+        const value = latin1Bytes(textOf(replyAt(replies[2 * at + 1]!, 'value')!)!);
+        sink.beginUnit(null);
+        for (const words of [['DEL', key], wordsToBlock(key, leftMs, value)])
+          sink.add(
+            sink.fence.ring.ownerOf(key, 0, key.length),
+            argumentsOf(words),
+            cluster.database,
+          );
+        sink.endUnit();
       }
+      leases += keys.length;
       await sink.room();
     }
   }
+  cluster.database = 0;
   await sink.drain();
   return leases;
 }

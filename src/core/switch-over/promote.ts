@@ -62,7 +62,7 @@ function* demandGone(state: SwitchState, target: Statuses): Procedure<void> {
 }
 
 /** Returns a revision above all that the source has given out, also in writes that never arrived. */
-function floorOf(statuses: Statuses): number {
+export function floorOf(statuses: Statuses): number {
   const facts = marksOf(statuses).flatMap((mark) => mark.facts ?? []);
   const highest = facts.reduce(
     (most, it) => Math.max(most, revisionAt(it.time), it.revision, it.etcdRevision),

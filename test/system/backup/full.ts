@@ -116,7 +116,9 @@ export async function underLoad(fixture: Fixture, { source, target }: Sites): Pr
 
   const restoring = await target.attempt(['restore', file]);
   assert.equal(restoring.status, 0, restoring.stderr);
-  assert.match(restoring.stderr, /leases and their keys are left out; there are 2/);
+  assert.match(restoring.stderr, /leases lose their holders .*; there are 2/);
+  assert.equal(await grant(target, 'lease'), null, 'the lease stays taken');
+  await target.client.call(['DEL', 'lease']);
   await compare(target, keys);
   await until('the index is built', PATIENCE_MS, async () => {
     const [index] = (await target.client.call(['INDEX', 'LIST'])) as Map<string, unknown>[];

@@ -120,6 +120,7 @@ export async function promoteStandby(fixture: Fixture): Promise<string> {
   await move.ended();
   const lengths = await demandPrefixes(standby);
   assert.ok(Math.min(...lengths) >= before, `${lengths} of at least ${before}`);
+  assert.equal(Number(await ask(standby.address(1), 'DEL', 'lock')), 1, 'the lock stays taken');
   const token = Number(await ask(standby.address(1), 'LEASE', 'GRANT', 'lock', '1000'));
   assert.ok(token > history.token, `the token ${token} follows ${history.token}`);
   return `it has ${Math.min(...lengths)} of ${history.steps} steps; token ${token} follows ${history.token}`;

@@ -162,7 +162,7 @@ export const UNDO: Route = {
       // etcd's keys come back as new revisions.
       if (hasEtcd && item.type === 'revisions of') return 'apart';
       // No lease may come back, and the parts that an undo leaves alone must have outlasted the flush.
-      return usual(item) === 'gap' ? 'ended' : 'carried';
+      return usual(item) === 'gap' ? 'absent' : 'carried';
     };
     await trial.compare(source, rule, () => new Map([...before, ...fresh]));
   },

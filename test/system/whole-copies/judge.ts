@@ -12,8 +12,8 @@ import { type Carriage, carriageOf, type Path } from '../../../src/transfer/path
 import { BUSY, type Item, type Reading } from './reading.ts';
 import type { Run } from './shell.ts';
 
-/** What a path does with one item. */
-export type Rule = (item: Item) => Carriage;
+/** What a path does with one item. The copy must not have one that is `absent`. */
+export type Rule = (item: Item) => Carriage | 'absent';
 
 /** A message names each missing item of these parts, unless they are many or the whole part is left out. */
 const NAMED_PARTS = ['keys', 'search indexes'];
@@ -70,8 +70,24 @@ function differenceOf(label: string, source?: Item, target?: Item): string | nul
   return `${label} differs, a ${source.type}:\n    source …${around(source)}…\n    copy   …${around(target)}…`;
 }
 
+/** Whether the copy has the lease with its time to live and its value, under a higher token, without owner and keys. */
+function isBlocked(source: Item, copy?: Item): boolean {
+  if (copy?.type !== 'lease') return false;
+  const [was, is] = [source, copy].map(
+    (it) =>
+      Object.fromEntries(JSON.parse(it.value)[2]) as Record<
+        'ttl' | 'value' | 'token' | 'owner' | 'keys',
+        unknown
+      >,
+  );
+  const isKept = is!.ttl === was!.ttl && is!.value === was!.value;
+  return (
+    isKept && Number(is!.token) > Number(was!.token) && is!.owner === '' && Number(is!.keys) === 0
+  );
+}
+
 function differencesOf(source: Reading, target: Reading, rule: Rule): string[] {
-  const carriageAt = (label: string): Carriage => {
+  const carriageAt = (label: string): ReturnType<Rule> => {
     const item = (source.get(label) ?? target.get(label))!;
     const key = item.found === undefined ? undefined : source.get(item.found);
     // A match shares the fate of its key.
@@ -80,7 +96,10 @@ function differencesOf(source: Reading, target: Reading, rule: Rule): string[] {
   return [...new Set([...source.keys(), ...target.keys()])].flatMap((label) => {
     const carriage = carriageAt(label);
     if (carriage === 'apart' || (carriage === 'gap' && source.has(label))) return [];
-    const expected = carriage === 'ended' ? undefined : source.get(label);
+    const own = source.get(label);
+    if (carriage === 'ended' && own?.type === 'lease')
+      return isBlocked(own, target.get(label)) ? [] : `${label} is not taken for nobody`;
+    const expected = carriage === 'ended' || carriage === 'absent' ? undefined : own;
     return differenceOf(label, expected, target.get(label)) ?? [];
   });
 }

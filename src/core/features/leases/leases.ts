@@ -42,7 +42,7 @@ export const LEASE_KEYS_MAX = 1024;
 export const LEASE_NAME_BYTES_MAX = 256 * 1024;
 const OWNER_BYTES_MAX = 256;
 const LEASE_VALUE_BYTES_MAX = 64 * 1024;
-const LEASE_MS_MAX = 2 ** 40;
+export const LEASE_MS_MAX = 2 ** 40;
 const REVISION_BYTES = 8;
 const FIELD = { OWNER: 0, VALUE: 1 } as const;
 

@@ -180,7 +180,7 @@ const FIRST_LEVELS = {
   /** A cluster can form with a home group. */
   homeGroup: 7,
 
-  /** Redelivery needs no setting, and covers Sidekiq's scheduler. An element that returns keeps its key's expiry, and a flush removes it. */
+  /** Redelivery needs no setting, and covers the jobs that a scheduler pops by a script. An element that returns keeps its key's expiry, and a flush removes it. */
   defaultRedelivery: 8,
   /** At a full quota, a job stays in its queue if its worker could not record it. */
   popsNeedRoom: 8,

@@ -6,10 +6,12 @@
  * level that is not yet released. Code finds its value in `settings.named`. Once that level is
  * released, the row's name, field, bounds and default are part of the format.
  */
+
 import type { SizeDialect } from '../base/quantities.ts';
 import { encodeUtf8 } from '../base/text.ts';
 import { SINCE } from './capabilities.ts';
 import { classesText, readClasses } from './event-classes.ts';
+import { PROGRAMS } from './programs.ts';
 import {
   choice,
   integer,
@@ -180,7 +182,7 @@ export const SETTING_ROWS = {
     summary: 'The role that a follower reports in INFO, ROLE and HELLO. A follower serves every command in either role' },
   outageReply: { name: 'outage-reply', kind: choice('clusterdown', 'loading'), usual: 'clusterdown', initial: 'loading',
     level: SINCE.outageReply, store: 'named', field: 290, restore: null, standby: 'copied', page: 'develop/redis.md#outages',
-    summary: 'The error that Redis clients get during an outage. Celery and RQ outlive only loading' },
+    summary: `The error that Redis clients get during an outage. ${PROGRAMS.exitsOnErrors.programs.join(' and ')} outlive only loading` },
   tagPatterns: { name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true,
     level: SINCE.tagPatterns, store: 'named', field: 270, restore: null, standby: 'own', page: 'concepts/groups.md#keep-keys-together',
     summary: 'Keys that start with the same match of a pattern stay in one group' },

@@ -285,7 +285,7 @@ export function checkEtcdReserve(
   return badSetting('etcd-reserve must be less than the quota. Raise the quota, or reserve less');
 }
 
-/** Workers of Celery and RQ exit on the word that an upgraded cluster has kept. */
+/** An upgraded cluster would keep the word CLUSTERDOWN, on which some workers exit (`PROGRAMS.exitsOnErrors`). */
 const SAYS_LOADING = { name: 'outageReply', value: 'loading' } as const;
 
 /** Returns `settings` with `changes` applied. They must have passed `checkChanges`. */

@@ -1,5 +1,5 @@
 /**
- * Patterns such as `bull:*:`, which give a key a tag without braces (ADR 0036).
+ * Patterns such as `jobs:*:`, which give a key a tag without braces (ADR 0036).
  *
  * 1. A pattern matches the start of a key. Each `*` takes as few bytes as it can, perhaps none.
  * 2. It sees only the bytes before the key's first `{`.
@@ -7,10 +7,12 @@
  *
  * So a key keeps its tag when bytes are appended. Scans, ranges and watches of a prefix rely on that.
  */
+
 import { asciiBytes } from '../base/text.ts';
+import { PROGRAMS } from './programs.ts';
 
 export const TAG_PATTERNS_BYTES_MAX = 255;
-export const TAG_PATTERNS_HELP = `patterns like bull:*: of up to ${TAG_PATTERNS_BYTES_MAX} bytes in all. Each is printable ASCII without {}[]?\\ or a comma, and does not end in *`;
+export const TAG_PATTERNS_HELP = `patterns like ${PROGRAMS.keysWithoutTags.pattern} of up to ${TAG_PATTERNS_BYTES_MAX} bytes in all. Each is printable ASCII without {}[]?\\ or a comma, and does not end in *`;
 
 /** Printable ASCII. The characters of Redis' other wildcards would mislead. */
 const isPattern = (text: string): boolean => /^[!-~]+$/.test(text) && !/[{}[\]?\\,]|\*$/.test(text);

@@ -1,7 +1,7 @@
 /** The facts of this process that INFO shows. */
 import { randomBytes } from 'node:crypto';
 import { machine, release, totalmem, type } from 'node:os';
-import type { ProcessFacts } from '../core/process-facts.ts';
+import type { ProcessFacts } from '../core/protocol/resp/server.ts';
 import type { DaemonDisk } from '../runtime/disk/contract.ts';
 
 /** Each node of a process gets a run id of its own. */

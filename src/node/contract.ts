@@ -9,7 +9,7 @@
 import type { GroupId, LogIndex, Millis, NodeId } from '../base/units.ts';
 import type { Stemmers } from '../core/commands/stemmers.ts';
 import type { DiskCompletion } from '../core/disk.ts';
-import type { ProcessFacts } from '../core/process-facts.ts';
+import type { ProcessFacts } from '../core/protocol/resp/server.ts';
 import type { RaftEvent } from '../core/raft/event.ts';
 import type { LogSize } from '../core/raft/log.ts';
 import type { Append } from '../core/raft/message.ts';

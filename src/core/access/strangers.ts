@@ -7,15 +7,15 @@
  *    forgotten its password gets an error for its own channels, and not silence.
  * 3. It receives only the node's announcements, and nothing that a client has published.
  */
+
 import type { Arguments } from '../commands/arguments.ts';
 import type { Command } from '../commands/row.ts';
+import { PROGRAMS } from '../programs.ts';
 
 const EVENTS =
   '+switch-master +slave +sentinel +sdown -sdown +odown -odown +reboot +failover-end ' +
   '+convert-to-slave +slave-reconf-done +replica-reconf-done';
-/** Lettuce subscribes to the first pattern, and node-redis to the others. */
-const PATTERNS = '* switch-master [-+]sdown [-+]odown';
-const TOPICS: ReadonlySet<string> = new Set(`${EVENTS} ${PATTERNS}`.split(' '));
+const TOPICS = new Set([...EVENTS.split(' '), ...PROGRAMS.hearsOfFailovers.patterns]);
 const TOPIC_BYTES_MAX = 32;
 
 export const isSentinelTopic = (name: string): boolean => TOPICS.has(name);

@@ -60,7 +60,7 @@ export function withDetail(text: string, detail: string | null): string {
 export const isRetriedByClients = (code: ErrorCode): boolean =>
   WORDS[code] === 'CLUSTERDOWN' || WORDS[code] === 'TRYAGAIN';
 
-/** The text of such an error, with the only word after which redis-py tries again. */
+/** The text of such an error, starting with LOADING. Some clients retry after no other word. */
 export const loadingText = (code: ErrorCode): string =>
   failureText(code).replace(/^\w+/, 'LOADING');
 

@@ -96,7 +96,7 @@ export interface Connection {
   lastCommand: number;
   /** Whether the client has sent a blocking pop (worker-hosts.ts). */
   isWorker: boolean;
-  /** It has spelt a held pop in lower case, which Jedis never does (resetting-clients.ts). */
+  /** The client has spelt a held pop in lower case, which shows that it is not unnamed (resetting-clients.ts). */
   popsInLowerCase: boolean;
   /** It may have taken an element that it has not pushed to a list yet (requests/after-pop.ts). */
   mayHoldElement: boolean;

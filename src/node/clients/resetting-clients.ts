@@ -1,32 +1,35 @@
 /**
  * Tells a reset that shows an unread reply from one that is only a client's way to close (ADR 0033).
  *
- * A kernel resets a connection that is closed with unread bytes. But Jedis sets SO_LINGER to 0, so it resets
- * every connection, and the two look the same. A client is *unnamed* if it could be `new Jedis(host, port)`:
- * it names no library, speaks RESP2, and spells its pops in capitals.
+ * A kernel resets a connection that is closed with unread bytes. But some libraries reset every connection
+ * (`PROGRAMS.resetsOnClose`), and the two look the same. A client is *unnamed* if it could be such a library:
+ * it names none, speaks RESP2, and spells its pops in capitals.
  *
  * A reset counts as the client's way to close in three cases:
  *
- * 1. The client has named its library, and that is Jedis.
+ * 1. The client has named such a library.
  * 2. It is unnamed, and its pop did not wait for an element, so it was running a moment before the reply came.
  *    This does not hold on the keys of `redeliver-prefixes`, whose user prefers a repeated job to a lost one.
  * 3. The clients of its host and library have reset after the same job three times, or twice if rule 2 fits
  *    the second time. They could pass that job between them for ever. From then on all their resets count,
  *    until one of them closes in order, or an hour passes without a reset.
  */
+
 import type { Millis } from '../../base/units.ts';
+import { PROGRAMS } from '../../core/programs.ts';
 import type { Connection } from './connection.ts';
 import { hostOf } from './worker-hosts.ts';
 
-const JEDIS = /^jedis|^valkey-java/i;
+const { library: RESETTING, unnamed: UNNAMED } = PROGRAMS.resetsOnClose;
 const RESETS_MAX = 3;
 const KNOWN_MS = 3_600_000;
 const KNOWN_MAX = 4096;
 const LIBRARY_CHARACTERS_MAX = 64;
 
-/** It is empty for an unnamed client. Every version of Jedis that speaks RESP3 also names itself. */
+/** The name of the client's library. It is empty for an unnamed client. */
 const libraryOf = ({ protocol: { resp }, popsInLowerCase }: Connection): string =>
-  resp!.libraryName || (resp!.isResp3 || popsInLowerCase ? 'other' : '');
+  resp!.libraryName ||
+  (resp!.isResp3 === UNNAMED.isResp3 && popsInLowerCase === UNNAMED.popsInLowerCase ? '' : 'other');
 
 export const isUnnamed = (connection: Connection): boolean => libraryOf(connection) === '';
 
@@ -46,12 +49,12 @@ export interface PopReply {
 }
 
 export class ResettingClients {
-  /** The hosts and libraries of rule 3, each with the time of its last reset. */
+  /** The clients that have reset again and again after one job, by `clientOf`, with the time of their last reset. */
   readonly #known = new Map<string, Millis>();
 
   /** Whether a reset by this Redis client would count as its way to close. */
   excuses(connection: Connection, { hasWaited, hasPrefix }: PopReply, now: Millis): boolean {
-    if (JEDIS.test(libraryOf(connection))) return true;
+    if (RESETTING.test(libraryOf(connection))) return true;
     return (!hasWaited && !hasPrefix && isUnnamed(connection)) || this.#isKnown(connection, now);
   }
 

@@ -1,16 +1,16 @@
 /**
  * Decides whether a refusal may start with a word that Redis clients retry by themselves.
  *
- * go-redis sends a whole pipeline again if its first reply is LOADING, CLUSTERDOWN or TRYAGAIN. So
- * such a word promises that no later write that the client has already sent has run or will run.
+ * Some clients send a whole pipeline again if its first reply has such a word (`PROGRAMS.repeatsPipelines`).
+ * So that word promises that no later write that the client has already sent has run or will run.
  *
  * 1. The refusal starts with REFUSED if a later write has run or may run, or if input is unparsed.
  * 2. The rest of a pipeline may still be in the network. So the refusal waits until the connection
  *    has been silent for a while. If more arrives first, it starts with REFUSED.
  * 3. It need not wait if nothing more can run: the connection is closing, or the node refuses everything.
- * 4. redis-py sends a whole pipeline again if any of its replies is LOADING. So that word also promises
+ * 4. Others send a whole pipeline again if any of its replies is LOADING. So that word also promises
  *    that no earlier write of the pipeline has run. If one may have, the refusal keeps the word
- *    CLUSTERDOWN or TRYAGAIN, after which redis-py does not retry.
+ *    CLUSTERDOWN or TRYAGAIN, after which those clients do not retry.
  * 5. A pipeline ends when the client has been sent all its replies and has begun no further command.
  * 6. A `kv` from before feature level 7 retries only after the other two words, so `kv` keeps those.
  */

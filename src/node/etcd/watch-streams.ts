@@ -98,7 +98,7 @@ export class WatchStream implements Stream, Outlet {
       start: namedStart === 0 ? space.revision + 1 : namedStart,
       wantsPuts: !filters.includes(NO_PUT),
       wantsDeletes: !filters.includes(NO_DELETE),
-      // What the compacted revision has replaced counts as gone. Kubernetes relies on that.
+      // What the compacted revision has replaced counts as gone (`PROGRAMS.trustsWatches`).
       previousAfter: request.prevKv ? space.compacted : Number.POSITIVE_INFINITY,
     });
     const { fragment: allowsFragments, progressNotify: wantsProgress } = request;

@@ -2,7 +2,7 @@
  * Lets a Redis client wait longer for a write whose leader was lost (ADR 0033).
  *
  * Without a quorum nobody can tell whether such a write will commit. No word that clients retry may be
- * used for it, and Celery and RQ exit on any other. The outcome is known soon after the next election.
+ * used for it, and some workers exit on any other. The outcome is known soon after the next election.
  * So a node that says LOADING holds the requests of that connection beyond their timeout.
  */
 

@@ -34,13 +34,13 @@ import { MEMORY, memoryLevelOf } from '../storage/memory-room.ts';
 import { roomOf, usedMargins } from '../storage/room.ts';
 import type { ProposingView } from './view.ts';
 
-/** Sidekiq's id follows the job's arguments, and Celery's ends the job. */
+/** A word is searched for an id this far from both ends, because the id follows the job's arguments. */
 const ID_SEARCH_BYTES = 32 * 1024;
 const TOKEN_SEARCH_BYTES = 2048;
 /** The search in one request ends after this many bytes. A word counts WORD_BYTES more. */
 const SEARCH_BYTES_MAX = 128 * 1024;
 const WORD_BYTES = 512;
-/** Rule 3: what a record may have beyond its job. Nothing holds back a pop that does not block. */
+/** How much larger than its job a last record may be. A pop that does not block gets less, because nothing holds it back. */
 const SLACK_BYTES = { AWAITED: 64 * 1024, OTHER: 512 };
 
 const POPS_WAIT_MARGINS = 1.5;
@@ -116,7 +116,7 @@ function quotedJob(
 
 /**
  * A producer may send the same text as an earlier job had, so in these words only an id marks a record.
- * The key of a stream is not among them, because RQ names the stream of a job's results after that job.
+ * The key of a stream is not among them, because a worker may name the stream of a job's results after that job.
  */
 const mayBeNewJob = (command: Command, word: number): boolean =>
   hasFlag(command, COMMAND.SCRIPT) ||

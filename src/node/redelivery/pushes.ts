@@ -3,7 +3,7 @@
  * A scheduler drops a job whose push fails, so it is not enough that the script's reply has arrived.
  *
  * 1. The push is the first later write that changes something, with the requests that have arrived by then.
- *    A write that changes nothing is only its start, like the SADD before Sidekiq's LPUSH.
+ *    A write that changes nothing is only its start, like the SADD before a scheduler's LPUSH.
  * 2. The job is delivered once all of those have been answered without an error.
  */
 import type { Arena } from '../../core/arena.ts';

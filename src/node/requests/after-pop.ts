@@ -1,6 +1,6 @@
 /**
  * Marks the writes with which a queue's worker records its jobs, so that a full quota does not refuse
- * them (ADR 0033). Celery, for one, loses a task if it pops it and then cannot write it to `unacked`.
+ * them (ADR 0033). A worker loses a job that it has popped and cannot record (`PROGRAMS.recordsJobs`).
  * Producers must still be refused, or they would use the margin up. This is a guess. It serves the writes that
  * quote no job, such as heartbeats and locks. The leader recognises the others (proposals/job-records.ts).
  *

@@ -163,7 +163,7 @@ const lacksRoom = (outcome: Result | ErrorCode): boolean =>
     ? outcome === 'QUOTA_EXCEEDED'
     : isLackOfRoom(outcome.lane.status[outcome.row]!);
 
-/** The element stays in its queue. An error would end the workers of Celery and RQ. */
+/** The element stays in its queue. An error would end some workers (`PROGRAMS.exitsOnErrors`). */
 function awaitRoom(node: WaitersView, waiter: Waiter): void {
   waiter.attemptAt = node.now + ROOM_POLL_MS;
   block(node, waiter);

@@ -116,7 +116,31 @@ async function keepThreads(fixture: Fixture): Promise<string> {
   return `${counts.join(' and ')} checkpoints through ${KILLS} kills, with ${resumed} errors through Sentinel; the restore has ${then.map((it) => it.length).join(' and ')}`;
 }
 
+const STORE_PROGRAM = `
+import sys
+from langgraph.store.redis import RedisStore
+names = ["ada", "Ada", "user1", "user10", "users", "will", "bob", "ada-bob"]
+with RedisStore.from_conn_string(sys.argv[1]) as store:
+    store.setup()
+    for name in names:
+        store.put((name,), "profile", {"name": name})
+    store.delete(("ada",), "profile")
+    for name in names:
+        print(name, *[item.value["name"] for item in store.search((name,))], sep="=")
+`;
+
+async function keepNamespaces(fixture: Fixture): Promise<void> {
+  const [cluster] = await Promise.all([fixture.cluster({ size: 1 }), installLangGraph()]);
+  const options = { ...WITH_LANGGRAPH, input: STORE_PROGRAM };
+  const found = await output([PYTHON, '-', urlOf(cluster, 1)], options);
+  assert.equal(
+    found.replaceAll('\n', ' '),
+    'ada Ada=Ada user1=user1 user10=user10 users=users will=will bob=bob ada-bob=ada-bob ',
+  );
+}
+
 sideBySide(
+  () => systemTest("store: LangGraph's store keeps similar namespaces apart", keepNamespaces),
   () => systemTest('LangGraph keeps its threads through kills, and in a restore', keepThreads),
   () => systemTest('long vector searches at followers outlive their leader', searchThroughKill),
 );

@@ -1,9 +1,12 @@
-/** Real workers outlive restarts and a lost quorum, and lose no job at a full quota. */
+/** Real workers outlive restarts and a lost quorum, and lose no job at a full quota or in a cache. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../harness/cluster.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
+import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { insist } from '../scripts/agreement.ts';
+import { withJobs } from './jobs.ts';
 import { fill } from './quota.ts';
 import { installWorkers, JobQueue, PROGRAM_NAMES } from './workers.ts';
 
@@ -12,6 +15,7 @@ const JOB_EVERY_MS = 100;
 const ALONE_MS = 8000;
 const NO_QUORUM_MS = 30_000;
 const JOBS_AT_FULL_QUOTA = 40;
+const JOBS_IN_CACHE = 10;
 
 async function startQueues(fixture: Fixture, cluster: Cluster): Promise<JobQueue[]> {
   await installWorkers();
@@ -81,4 +85,35 @@ export async function fullQuota(fixture: Fixture): Promise<string> {
   }
   await Promise.all(queues.map((queue) => queue.untilRun()));
   return `each of ${queues.length} programs ran ${jobs.length + 1} jobs`;
+}
+
+/** The policy has no scope, so only the rules of src/core/programs.ts spare the jobs, which are the oldest keys. */
+export async function evictionWithoutScope(fixture: Fixture): Promise<string> {
+  const flags = ['--quota', '4MiB', '--maxmemory-policy', 'allkeys-lru'];
+  const cluster = await fixture.cluster({ size: 1, flags });
+  const queues = await startQueues(fixture, cluster);
+  for (const { worker } of queues) worker.signal('SIGSTOP');
+  for (const queue of queues) {
+    for (let n = 0; n < JOBS_IN_CACHE; n++)
+      demand((await queue.add(`job-${n}`)) === null, 'a job is refused');
+  }
+  const other = { count: 2 * JOBS_IN_CACHE, ports: [cluster.address(1).port], prefix: 'shop' };
+  await withJobs(other, async ({ allow, progress }) => {
+    allow(0.5);
+    await until('half of the jobs are added', PATIENCE_MS, async () => progress() >= 0.5);
+    await floodCache(cluster);
+    allow(1);
+  });
+  for (const { worker } of queues) worker.signal('SIGCONT');
+  await Promise.all(queues.map((queue) => queue.untilRun()));
+  return `each of ${queues.length} programs ran ${JOBS_IN_CACHE} jobs, and BullMQ kept those under another prefix`;
+}
+
+/** Writes four times the quota, and demands that this evicts an old key. */
+async function floodCache(cluster: Cluster): Promise<void> {
+  const connection = connect(cluster.address(1));
+  for (let n = 0; n < 4000; n++) await connection.call('SET', `page:${n}`, 'x'.repeat(4000));
+  const oldest = textOf(await connection.call('GET', 'page:0'));
+  connection.close();
+  demand(oldest === null, 'the cache has kept its oldest page');
 }

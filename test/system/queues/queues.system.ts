@@ -6,7 +6,7 @@ import { cache } from './cache.ts';
 import { idle } from './idle.ts';
 import { jobs } from './jobs.ts';
 import { moves } from './moves.ts';
-import { fullQuota, outages } from './outages.ts';
+import { evictionWithoutScope, fullQuota, outages } from './outages.ts';
 import { quota } from './quota.ts';
 import { replies } from './replies.ts';
 
@@ -43,6 +43,11 @@ function onSharedCluster(): void {
 function withRealWorkers(): void {
   systemTest('workers: five programs outlive restarts and a lost quorum', outages, REAL_WORKERS);
   systemTest('workers: five programs lose no job at a full quota', fullQuota, REAL_WORKERS);
+  systemTest(
+    'eviction: five programs lose no job in a cache without a scope',
+    evictionWithoutScope,
+    REAL_WORKERS,
+  );
 }
 
 sideBySide(onSharedCluster, withRealWorkers);

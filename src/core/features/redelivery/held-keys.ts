@@ -2,24 +2,23 @@
  * Chooses the pops that the store holds (ADR 0033).
  *
  * 1. The setting `redeliver-prefixes` names keys whose pops are all held. A `*` at the end of a prefix is ignored.
- * 2. From feature level 8 on, these are held too: every blocking pop, the LPOP with which RQ and Resque
- *    take a job, and a script on one of Sidekiq's two sorted sets or on a key of rule 1.
+ * 2. From feature level 8 on, these are held too: every blocking pop, the LPOP with which some workers
+ *    take a job, and a script on a scheduler's sorted set or on a key of rule 1. `PROGRAMS` has those names.
  * 3. From that level on, the setting's value `off` means that nothing is held.
  *
  * Apply does not know rule 2. It holds what has a ticket, so the rule can change without a feature level.
  */
+
 import { equalRanges } from '../../../base/copy.ts';
 import { asciiBytes, encodeUtf8 } from '../../../base/text.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { COMMAND, type Command, someKey } from '../../commands/row.ts';
+import { PROGRAMS } from '../../programs.ts';
 
 const [COLON, ONE] = [0x3a, 0x31];
-/** RQ's queues are `rq:queue:NAME`, and Resque's `resque:queue:NAME`. Users can change the first part. */
-const QUEUE_INFIX = asciiBytes(':queue:');
-/** Sidekiq's sorted sets of jobs that are not due yet. A namespace and a colon may precede them. */
-const [SCHEDULE, RETRY] = [asciiBytes('schedule'), asciiBytes('retry')];
-const [SCHEDULE_END, RETRY_END] = [SCHEDULE.at(-1), RETRY.at(-1)];
+const QUEUE_INFIX = asciiBytes(PROGRAMS.popsWithoutBlocking.keyInfix);
+const SCHEDULER_KEYS = PROGRAMS.schedulesByScript.keys.map(asciiBytes);
 
 export type PopCommand = Pick<Command, 'name' | 'group' | 'flags' | 'keys' | 'popEnd'>;
 
@@ -29,7 +28,7 @@ export const isRedeliveryOff = (setting: readonly string[], level: number): bool
 export class HeldKeys {
   /** Some pops are held. */
   isOn = false;
-  /** Rule 2 applies. */
+  /** The pops of job queues are held without a setting (rule 2). */
   hasDefaults = false;
   #setting: readonly string[] = [];
   #level = 0;
@@ -61,8 +60,9 @@ export class HeldKeys {
       const hasOneKey = count > 3 && bytes[2] === 1 && source[at[2]!] === ONE;
       if (!hasOneKey || !this.hasDefaults) return false;
       const last = source[at[3]! + bytes[3]! - 1];
-      if (last === SCHEDULE_END && isNamed(args, SCHEDULE)) return true;
-      if (last === RETRY_END && isNamed(args, RETRY)) return true;
+      for (const name of SCHEDULER_KEYS) {
+        if (last === name[name.length - 1] && isNamed(args, name)) return true;
+      }
       return this.coversAny(command, args);
     }
     if (this.hasDefaults && (command.flags & COMMAND.BLOCKS) !== 0) return true;
@@ -90,9 +90,9 @@ function isNamed({ source, at, bytes }: Arguments, name: Uint8Array): boolean {
 }
 
 function isJobQueue({ source, at, bytes }: Arguments): boolean {
-  const { length } = QUEUE_INFIX;
+  const { length, 0: first } = QUEUE_INFIX;
   for (let from = at[1]!; from + length <= at[1]! + bytes[1]!; from++) {
-    if (source[from] === COLON && equalRanges(source, from, QUEUE_INFIX, 0, length)) return true;
+    if (source[from] === first && equalRanges(source, from, QUEUE_INFIX, 0, length)) return true;
   }
   return false;
 }

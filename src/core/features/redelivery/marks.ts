@@ -2,17 +2,20 @@
  * The marks by which a write is recognised as the record of a job. A worker decodes its job and encodes
  * it again, so the bytes differ. All texts have one character for each byte.
  *
- * 1. A job of Sidekiq or Celery has an id in a field of a fixed name. That field is its mark.
- * 2. The mark of any other job is the sequence of its first tokens. RQ's job is one token, its id.
+ * 1. Some programs give a job an id in a field of a fixed name (`PROGRAMS.recordsJobs`). That id is its mark.
+ * 2. The mark of any other job is the sequence of its first tokens. A bare id is one token.
  */
+
 import { copyBytes } from '../../../base/copy.ts';
 import { Arena } from '../../arena.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
+import { PROGRAMS } from '../../programs.ts';
 
 /** A long job is known by this many bytes of its start and of its end. */
 const EDGE_BYTES = 512;
-const ID_FIELDS = /"(?:jid|delivery_tag)": ?"([^"]{1,64})"/g;
+const ID_NAMES = PROGRAMS.recordsJobs.idFields.join('|');
+const ID_FIELDS = new RegExp(`"(?:${ID_NAMES})": ?"([^"]{1,64})"`, 'g');
 /** A longer run of these characters is split into several tokens. */
 const TOKENS = /[\w-]{1,256}/g;
 const MARK_TOKENS_MAX = 32;

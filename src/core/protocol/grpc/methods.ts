@@ -1,7 +1,7 @@
 /** The methods of etcd's API that a node serves. Any other is answered with `Unimplemented`. */
 import type { MessageName } from './messages.ts';
 
-/** The version that a node reports. Kubernetes trusts a watch's progress only from 3.5.13 on. */
+/** The version that a node reports. Clients choose their features by it (`PROGRAMS.trustsWatches`). */
 export const ETCD_VERSION = '3.7.0';
 
 /**

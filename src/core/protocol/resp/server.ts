@@ -2,7 +2,6 @@
 
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import type { Capacity } from '../../capacity.ts';
-import type { ProcessFacts } from '../../process-facts.ts';
 import type { CrossingCounter } from './crossings.ts';
 import { type Directory, NO_DIRECTORY } from './directory.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
@@ -222,3 +221,23 @@ export const NO_SERVER: Server = {
     quotaBytes: 0,
   }),
 };
+
+/** What the system says about a node's process, for INFO. */
+export interface ProcessFacts {
+  /** 40 hexadecimal digits, drawn when the node starts. */
+  readonly runId: string;
+  readonly id: number;
+  /** The kernel, its release and the processor. */
+  readonly system: string;
+  /** Where it listens for clients. */
+  readonly port: number;
+  readonly residentBytes: number;
+  readonly systemMemoryBytes: number;
+  /** CPU time of all its threads. */
+  readonly userMicros: number;
+  readonly systemMicros: number;
+  /** Whether small flushes may use Linux AIO: `on`, `off`, or why they cannot. */
+  readonly aio: string;
+  /** The successful syncs since the start, by who waited for them. */
+  readonly syncs: { readonly thread: number; readonly aio: number; readonly turn: number };
+}

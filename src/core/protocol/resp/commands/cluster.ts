@@ -78,7 +78,7 @@ function lineOf(place: Place, { self, epoch }: Topology, master: Place): string 
   return `${name} ${host}:${port}@${port} ${flags} ${follows} 0 0 ${epoch} connected${range}`;
 }
 
-/** A node that is down is left out. Lettuce keeps open commands for a listed one until they time out. */
+/** A node that is down is left out, because some clients keep their commands for a listed one until they time out. */
 const nodes = describing((out, topology, master) => {
   const places = [master, ...topology.replicas.filter(({ isUp }) => isUp)];
   out.verbatim(places.map((place) => `${lineOf(place, topology, master)}\n`).join(''));

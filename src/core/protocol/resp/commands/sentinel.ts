@@ -1,8 +1,7 @@
 /**
  * Every node answers as a Sentinel that watches this cluster under any name (ADR 0023).
  *
- * Only MASTERS needs care. redis-py finds its master with nothing else, while StackExchange.Redis and
- * RedisInsight take a server that answers it for a Sentinel without keys. Both name their connections.
+ * Only MASTERS needs care. Some clients need its answer, and others must not get it (`PROGRAMS.asksForMasters`).
  */
 
 import { encodeUtf8 } from '../../../../base/text.ts';
@@ -11,6 +10,7 @@ import { latin1 } from '../../../commands/arguments.ts';
 import { error, literal, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
+import { PROGRAMS } from '../../../programs.ts';
 import {
   type Answers,
   asking,
@@ -114,9 +114,10 @@ const masters: Answer = (call, state) => {
   const { name, libraryName } = state;
   const { directory } = call.server;
   const listed = directory.named().sentinelNames.map((one) => latin1(encodeUtf8(one)));
-  // Before version 5, redis-py does not say what it is.
-  const mayBePython = name === '' && libraryName === '' && listed.length > 0;
-  if (!mayBePython && !/^(redis|valkey)-py/.test(libraryName)) return unknownCommand(call.args);
+  // Old versions of those libraries do not name themselves.
+  const mayBeOld = name === '' && libraryName === '' && listed.length > 0;
+  const needsAnswer = mayBeOld || PROGRAMS.asksForMasters.library.test(libraryName);
+  if (!needsAnswer) return unknownCommand(call.args);
   const names = listed.length > 0 ? listed : [USUAL_NAME];
   for (const one of names) directory.noteService(one);
   const { master, ...rest } = topologyFor(call, state);

@@ -8,8 +8,7 @@ import { typeName } from '../core/apply/data-types.ts';
 import { exitOnClosedStdout, note, writeStdout } from '../terminal/output.ts';
 import { printable, printableJson } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
-import type { ClusterFlags } from './options/access-flags.ts';
-import { nodesOption } from './options/access-flags.ts';
+import { type ClusterFlags, nodesOption } from './options/access-flags.ts';
 import { databaseNumber, integerWithin, outputOption } from './options/arguments.ts';
 import { withClient, withCluster } from './range/cluster.ts';
 

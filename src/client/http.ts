@@ -2,8 +2,7 @@
 
 import http from 'node:http';
 import type { Failure } from '../base/errors.ts';
-import type { Fields } from '../base/json.ts';
-import { fieldsIn } from '../base/json.ts';
+import { type Fields, fieldsIn } from '../base/json.ts';
 import { GATEWAY_SERVER } from '../core/protocol/http/responses.ts';
 import { readAddress } from '../core/roster/record.ts';
 import {
@@ -15,11 +14,9 @@ import {
   tlsFailureOf,
   tlsOptionsOf,
 } from './access.ts';
-import type { Address } from './address.ts';
-import { addressText } from './address.ts';
+import { type Address, addressText } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
-import type { HttpResponse, Outgoing } from './http-request.ts';
-import { readWhole, sendRequest } from './http-request.ts';
+import { type HttpResponse, type Outgoing, readWhole, sendRequest } from './http-request.ts';
 import { reasonOf as socketReasonOf } from './socket-error.ts';
 
 export const HTTP_PORT_OFFSET = 2000;

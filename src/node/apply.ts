@@ -42,8 +42,7 @@ import {
 import { noteApplied } from './repair/hash-checks.ts';
 import { rebuildIfQuarantined } from './repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from './replication/feature-level.ts';
-import type { Answering } from './requests/replies.ts';
-import { answerAll, endUnknown, refuse } from './requests/replies.ts';
+import { type Answering, answerAll, endUnknown, refuse } from './requests/replies.ts';
 import { resumeJob, stepStore } from './requests/store-jobs.ts';
 import { awaitsRecord } from './script-effects/follower.ts';
 import { endEffects } from './script-effects/step.ts';

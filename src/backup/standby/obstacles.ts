@@ -3,8 +3,7 @@
  * So the standby's status can tell it, and a switch-over or a promotion finds the gaps without a replica.
  */
 import type { Gap } from '../../core/features/gap.ts';
-import type { Obstacle } from '../../core/switch-over/marks.ts';
-import { obstaclesIn } from '../../core/switch-over/marks.ts';
+import { type Obstacle, obstaclesIn } from '../../core/switch-over/marks.ts';
 import { marksOf, type Statuses } from '../../core/switch-over/status.ts';
 import { type Account, PARTS, wordOfPart } from '../../transfer/account.ts';
 import { carriageOf, type Path } from '../../transfer/paths.ts';

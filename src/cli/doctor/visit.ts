@@ -1,7 +1,6 @@
 import { basicOf, type Login } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
-import type { Outgoing } from '../../client/http-request.ts';
-import { readWhole, sendRequest } from '../../client/http-request.ts';
+import { type Outgoing, readWhole, sendRequest } from '../../client/http-request.ts';
 import { expecting } from '../../client/trust.ts';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';

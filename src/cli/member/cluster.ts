@@ -4,10 +4,8 @@ import type { Address } from '../../client/address.ts';
 import type { Unserved } from '../../client/failover.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import { type HttpCall, HttpCaller } from '../../client/http-caller.ts';
-import type { GroupsView } from '../../operator/groups/types.ts';
-import { GROUPS_PATH } from '../../operator/groups/types.ts';
-import type { MembersView } from '../../operator/membership/types.ts';
-import { MEMBERS_PATH } from '../../operator/membership/types.ts';
+import { GROUPS_PATH, type GroupsView } from '../../operator/groups/types.ts';
+import { MEMBERS_PATH, type MembersView } from '../../operator/membership/types.ts';
 
 const ANSWER_WITHIN_MS = 20_000;
 /** An election, or a node that is catching up, ends within this time. */

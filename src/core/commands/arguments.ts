@@ -2,8 +2,7 @@
 
 import { concatBytes } from '../../base/bytes.ts';
 import { eightLetters, equalsIgnoringCase, parseClampedI64, parseI64 } from '../../base/text.ts';
-import type { Span } from './collection.ts';
-import { spanOf } from './collection.ts';
+import { type Span, spanOf } from './collection.ts';
 
 /** A command with more words has more keys than the steps of a transaction can hold. */
 export const COMMAND_WORDS_MAX = 2 ** 20;

@@ -5,8 +5,7 @@
  *   format.ts   file format          opening.ts   all transitions
  */
 import { unreachable } from '../../base/assert.ts';
-import type { Millis } from '../../base/units.ts';
-import { NEVER } from '../../base/units.ts';
+import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { check } from './check.ts';
 import { adopt, markSetBack, onCompletion, openIdentity, reformat } from './opening.ts';

@@ -11,8 +11,7 @@
  * 5. A node ignores requests that would break its promise to a leader (lease.ts). The candidate
  *    repeats them.
  */
-import type { Millis } from '../../base/units.ts';
-import { NOBODY } from '../../base/units.ts';
+import { type Millis, NOBODY } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
 import { goesFirst } from './failover.ts';
 import { isVoteWithheld } from './lease.ts';

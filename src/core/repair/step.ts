@@ -12,8 +12,7 @@
  */
 import { unreachable } from '../../base/assert.ts';
 import { failure } from '../../base/errors.ts';
-import type { GroupId, Millis } from '../../base/units.ts';
-import { NEVER } from '../../base/units.ts';
+import { type GroupId, type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { checkRepair } from './check.ts';
 import { WANTED_MAX } from './codec.ts';

@@ -6,8 +6,7 @@
  *    damaged. `loadBegun` tells the caller to discard the content so far.
  */
 
-import type { Failure } from '../../base/errors.ts';
-import { failure } from '../../base/errors.ts';
+import { type Failure, failure } from '../../base/errors.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { snapshotFile } from './names.ts';

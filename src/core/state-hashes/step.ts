@@ -12,8 +12,7 @@
  * 6. A response beyond the checked index requests a new check, which starts at once.
  */
 import { assert, unreachable } from '../../base/assert.ts';
-import type { Millis } from '../../base/units.ts';
-import { NEVER, ZERO_INDEX } from '../../base/units.ts';
+import { type Millis, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { allMembers, sameMember } from '../members.ts';
 import type { Configuration, Member } from '../types.ts';

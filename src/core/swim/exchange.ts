@@ -17,7 +17,6 @@ import { capacityBytes, send, sendRecords, transmissionsMax } from './gossip.ts'
 import { membersWhere } from './members.ts';
 import { type Message, recordBytes } from './message.ts';
 import { chooseAlive } from './probe.ts';
-import type { Update } from './state.ts';
 import {
   changeOf,
   isLive,
@@ -26,6 +25,7 @@ import {
   recordOf,
   type SwimOut,
   type SwimState,
+  type Update,
 } from './state.ts';
 import { ascending } from './suspicion.ts';
 

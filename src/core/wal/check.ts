@@ -4,8 +4,7 @@ import { assert } from '../../base/assert.ts';
 import { comparePositions } from './flush.ts';
 import type { GroupLedger, Segment } from './ledger.ts';
 import { RUNNING_READS_MAX } from './reads.ts';
-import type { WalState } from './state.ts';
-import { queueBoundBytes, tailOf } from './state.ts';
+import { queueBoundBytes, tailOf, type WalState } from './state.ts';
 
 export function check(state: WalState): void {
   checkPositions(state);

@@ -18,8 +18,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { clearList } from '../../base/lists.ts';
-import type { GroupId, LogIndex } from '../../base/units.ts';
-import { ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
+import { type GroupId, type LogIndex, ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
 import { entryIndex } from '../entry.ts';
 import type { WalRecord } from '../types.ts';
 import { BLOCK_BYTES, FLUSH_HEADER_BYTES, flushBytes } from './flush.ts';
@@ -27,10 +26,8 @@ import type { GroupLedger } from './ledger.ts';
 import { entryCopy, hardStateCopy, snapshotCopy, sortedGroups } from './ledger.ts';
 import { hasHeaderOf } from './live-entries.ts';
 import { queueRead, type ReadResult } from './reads.ts';
-import type { LoggedRecord } from './record.ts';
-import { recordBytes } from './record.ts';
-import type { CopyCandidate, WalOut, WalState } from './state.ts';
-import { fail } from './state.ts';
+import { type LoggedRecord, recordBytes } from './record.ts';
+import { type CopyCandidate, fail, type WalOut, type WalState } from './state.ts';
 
 const LIVE_SHARE_MAX = 4;
 /** Filling a whole flush with small records would make the turn too long. */

@@ -17,8 +17,7 @@
  */
 
 import { compareBytes } from '../../base/bytes.ts';
-import type { GroupId, LogIndex, Term } from '../../base/units.ts';
-import { ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
+import { type GroupId, type LogIndex, type Term, ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
 import { expectChanges } from '../changing-fields.ts';
 import { ENTRY_HEADER_BYTES, entryIndex, entryTerm } from '../entry.ts';
 import type { HardState, WalRecord } from '../types.ts';

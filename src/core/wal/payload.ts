@@ -11,10 +11,10 @@ import { fromHex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { StoreId } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES } from '../entry.ts';
-import type { FlushHeader } from './flush.ts';
 import {
   BLOCK_BYTES,
   FLUSH_HEADER_BYTES,
+  type FlushHeader,
   flushBytes,
   payloadSeed,
   sealFlushHeader,

@@ -6,16 +6,13 @@
  */
 import { assert } from '../../base/assert.ts';
 import { getU32 } from '../../base/bytes.ts';
-import type { LogIndex } from '../../base/units.ts';
-import { ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
+import { type LogIndex, ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
 import { entryIndex, entryTerm } from '../entry.ts';
 import type { Durability, HardState, WalRecord } from '../types.ts';
 import { comparePositions } from './flush.ts';
-import type { GroupLedger } from './ledger.ts';
-import { groupOf } from './ledger.ts';
+import { type GroupLedger, groupOf } from './ledger.ts';
 import { recordBytes } from './record.ts';
-import type { WalEvent, WalOut, WalState } from './state.ts';
-import { queueBoundBytes } from './state.ts';
+import { queueBoundBytes, type WalEvent, type WalOut, type WalState } from './state.ts';
 import { releaseSettled } from './writer.ts';
 
 export function append(

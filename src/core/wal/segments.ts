@@ -15,8 +15,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import type { Millis } from '../../base/units.ts';
-import { NEVER } from '../../base/units.ts';
+import { type Millis, NEVER } from '../../base/units.ts';
 import type { DiskCompletion, DiskOperation } from '../disk.ts';
 import { BLOCK_BYTES, flushBytes } from './flush.ts';
 import { newSegment } from './ledger.ts';

@@ -19,10 +19,8 @@ import type { GroupId, LogIndex, Millis, StoreId, Ticket } from '../../base/unit
 import { millis, NEVER, ZERO_TICKET } from '../../base/units.ts';
 import type { DiskCompletion, DiskOperation, DiskSubmission } from '../disk.ts';
 import type { Durability, MissingEntry, RecoveredGroup, WalRecord } from '../types.ts';
-import type { Position } from './flush.ts';
-import { BLOCK_BYTES, LOG_START } from './flush.ts';
-import type { Ledger, Segment } from './ledger.ts';
-import { newLedger } from './ledger.ts';
+import { BLOCK_BYTES, LOG_START, type Position } from './flush.ts';
+import { type Ledger, newLedger, type Segment } from './ledger.ts';
 import { FlushEncoder } from './payload.ts';
 import type { Extent, Read, ReadRequest, ReadResult } from './reads.ts';
 import type { LoggedRecord } from './record.ts';

@@ -15,8 +15,7 @@
  */
 
 import { unreachable } from '../../base/assert.ts';
-import type { Millis } from '../../base/units.ts';
-import { NEVER } from '../../base/units.ts';
+import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { check } from './check.ts';

@@ -19,12 +19,10 @@ import type { DiskCompletion } from '../disk.ts';
 import { appendCopies, hasCopies, nextCopyBytes } from './copy-forward.ts';
 import { comparePositions, FLUSH_HEADER_BYTES, flushBytes } from './flush.ts';
 import { mustFlushWait } from './flush-wait.ts';
-import type { Segment } from './ledger.ts';
-import { applyRecord, forgetEntries, groupOf, releaseEntries } from './ledger.ts';
+import { applyRecord, forgetEntries, groupOf, releaseEntries, type Segment } from './ledger.ts';
 import type { LoggedRecord } from './record.ts';
 import { firstLiveSequence, hasUndeclaredDead, rollOver, tailFreeBytes } from './segments.ts';
-import type { Flush, WalOut, WalState } from './state.ts';
-import { fail, submit, tailOf } from './state.ts';
+import { type Flush, fail, submit, tailOf, type WalOut, type WalState } from './state.ts';
 
 /** Starts flushes until nothing is left to write or the in-flight limit is reached. */
 export function startFlushes(state: WalState, now: Millis, out: WalOut): void {

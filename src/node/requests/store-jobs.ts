@@ -8,8 +8,7 @@
 import type { GroupId, Millis } from '../../base/units.ts';
 import { store } from '../../core/apply/step.ts';
 import type { StoreEvent, StoreState } from '../../core/engine/state.ts';
-import type { CommonView } from '../common.ts';
-import { requestHousekeeping } from '../common.ts';
+import { type CommonView, requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { leaderOf } from '../route.ts';
 import type { RequestsView, StoreJobView } from './view.ts';

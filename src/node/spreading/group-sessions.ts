@@ -11,8 +11,7 @@
 import { getU64, putU64 } from '../../base/bytes.ts';
 import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
-import type { CommonView } from '../common.ts';
-import { findGroup } from '../common.ts';
+import { type CommonView, findGroup } from '../common.ts';
 import { commandOf, type RoutedRequest, requestOf } from '../group-state/batch.ts';
 import { leaderOf } from '../route.ts';
 import type { Part, Spread } from './spread.ts';

@@ -1,7 +1,6 @@
 /** Drives the identity machine, which reads and writes the ids of the data directory. */
 
-import type { IdentityEvent } from '../../core/identity/state.ts';
-import { clearIdentityOut } from '../../core/identity/state.ts';
+import { clearIdentityOut, type IdentityEvent } from '../../core/identity/state.ts';
 import { identity } from '../../core/identity/step.ts';
 import { failNode } from '../common.ts';
 import type { IdentityView, StorageView } from './view.ts';

@@ -9,8 +9,7 @@
 
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import type { CommonView } from '../common.ts';
-import { hasSeveralGroups, wake } from '../common.ts';
+import { type CommonView, hasSeveralGroups, wake } from '../common.ts';
 import { awaitsConfirmation, type Group, isLeading } from '../group.ts';
 import { uncommittedBytes } from './log-credit.ts';
 import { maySnapshot } from './log-limits.ts';

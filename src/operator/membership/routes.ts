@@ -31,8 +31,7 @@ import {
 import { type Caller, logAction } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Members } from '../http/members.ts';
-import type { Exchange, Route } from '../http/route.ts';
-import { FIGURES } from '../http/route.ts';
+import { type Exchange, FIGURES, type Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import { sendChanges } from '../settings/setting-route.ts';
 import { MEMBERS_PATH, type MemberPlan, type MembersView } from './types.ts';

@@ -18,8 +18,7 @@ import { type Answer, errorBody, json } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Members } from '../http/members.ts';
-import type { Route } from '../http/route.ts';
-import { FIGURES } from '../http/route.ts';
+import { FIGURES, type Route } from '../http/route.ts';
 import { sendChanges } from './setting-route.ts';
 
 const SETTINGS_PATH = '/api/v1/peer/settings';

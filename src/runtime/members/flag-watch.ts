@@ -20,8 +20,7 @@ import { type Condition, ConditionLog } from '../log/conditions.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import { type Inquire, inquiriesOf } from '../peers/inquiry.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
-import type { ForeignFacts } from './foreign-peers.ts';
-import { foreignText } from './foreign-peers.ts';
+import { type ForeignFacts, foreignText } from './foreign-peers.ts';
 import type { RosterSources } from './roster-host.ts';
 
 const LOOK_EVERY_MS = 1000;

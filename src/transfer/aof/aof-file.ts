@@ -12,8 +12,7 @@ import { loadSnapshot } from '../follow/snapshot.ts';
 import { StreamFault, type Unit } from '../follow/units.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import { RdbFile } from '../rdb/rdb-file.ts';
-import type { Change } from '../replayed/stream-words.ts';
-import { dependsOnJsonModule } from '../replayed/stream-words.ts';
+import { type Change, dependsOnJsonModule } from '../replayed/stream-words.ts';
 import { demandKeys } from '../safety/second-check.ts';
 
 const START_BYTES = 64;

@@ -25,8 +25,7 @@ import {
 import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { Batcher, type BatchSender, type Refusal, refusalIn, type Units } from '../batcher.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
-import type { Fence } from './fence.ts';
-import { RAISE_TEXT } from './fence.ts';
+import { type Fence, RAISE_TEXT } from './fence.ts';
 import { commandText } from './units.ts';
 
 /** What a group stores for a source while it has only a part of a unit. Without a mark, it needs a new copy. */

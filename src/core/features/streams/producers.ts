@@ -13,11 +13,11 @@
  * newer ones of its producer displace it, or when a later XADD finds that all of them have expired.
  */
 import { concatBytes, getU16BE } from '../../../base/bytes.ts';
-import type { Ranks } from '../../commands/collection.ts';
 import {
   type Cells,
   type Collection,
   EMPTY,
+  type Ranks,
   type Span,
   spanOf,
   viewOf,

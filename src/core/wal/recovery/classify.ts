@@ -12,13 +12,14 @@
  * 4. Replay continues past damage and uses each record with a valid CRC. The ordinals in the
  *    headers show how many records are lost entirely.
  */
-import type { FlushHeader, Position } from '../flush.ts';
 import {
   BLOCK_BYTES,
   comparePositions,
   FLUSH_HEADER_BYTES,
+  type FlushHeader,
   flushBytes,
   LOG_START,
+  type Position,
   readFlushHeader,
 } from '../flush.ts';
 import { noteUnknownLoss } from '../ledger.ts';

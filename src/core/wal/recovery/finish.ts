@@ -10,8 +10,7 @@
  * 5. The operations run one at a time and end with a directory sync.
  */
 import { assert } from '../../../base/assert.ts';
-import type { GroupId } from '../../../base/units.ts';
-import { logIndex } from '../../../base/units.ts';
+import { type GroupId, logIndex } from '../../../base/units.ts';
 import { readEntryHeader } from '../../entry.ts';
 import { LogOutline } from '../../log-outline.ts';
 import type { MissingEntry, RecoveredGroup } from '../../types.ts';
@@ -20,8 +19,7 @@ import type { GroupLedger, Segment } from '../ledger.ts';
 import { forgetEntries, lastKnownIndex, noteUnknownLoss, sortedGroups } from '../ledger.ts';
 import { RECORD_HEADER_BYTES } from '../record.ts';
 import type { WalDamage, WalOut, WalRecovery, WalState } from '../state.ts';
-import type { Recovery } from './replay.ts';
-import { submitRecovery } from './replay.ts';
+import { type Recovery, submitRecovery } from './replay.ts';
 import { planSyncMarker } from './sync-marker.ts';
 
 const ZERO_BYTES_MAX = 1024 * 1024;

@@ -8,12 +8,10 @@ import { fromHex } from '../../../base/bytes.ts';
 import type { DiskOperation } from '../../disk.ts';
 import type { FlushHeader, Position } from '../flush.ts';
 import { comparePositions, flushBytes, LOG_START, readFlushHeader } from '../flush.ts';
-import type { Segment } from '../ledger.ts';
-import { applyRecord, forgetEntries, groupOf } from '../ledger.ts';
+import { applyRecord, forgetEntries, groupOf, type Segment } from '../ledger.ts';
 import { readFlushRecords } from '../payload.ts';
 import { type LoggedRecord, RECORD_HEADER_BYTES } from '../record.ts';
-import type { WalOut, WalState } from '../state.ts';
-import { submit } from '../state.ts';
+import { submit, type WalOut, type WalState } from '../state.ts';
 
 export interface LoadedSegment {
   readonly segment: Segment;

@@ -17,8 +17,7 @@ import type { FlushHeader, Position } from '../flush.ts';
 import { BLOCK_BYTES, comparePositions, readFlushHeader } from '../flush.ts';
 import { encodeFlush } from '../payload.ts';
 import type { WalState } from '../state.ts';
-import type { LoadedSegment, Recovery } from './replay.ts';
-import { advancePastFlush } from './replay.ts';
+import { advancePastFlush, type LoadedSegment, type Recovery } from './replay.ts';
 
 /** Ensures that a surviving header confirms every damaged flush as synced. */
 export function planSyncMarker(state: WalState, recovery: Recovery): void {

@@ -10,6 +10,8 @@ const args = withCommand(process.argv.slice(2), ALIASED_COMMANDS);
 const isNode = args[0] === DEFAULT_COMMAND;
 // A node's code is usually bundled, and its stack traces must still name the sources.
 if (isNode) process.setSourceMapsEnabled(true);
+if (['backup', 'restore', 'import', 'export'].includes(args[0]!))
+  (await import('./runtime/memory/bulk-tool.ts')).prepareBulkTool();
 const { run } = await (isNode ? import('./cli/serve/main.ts') : import('./commands.ts'));
 const exit = await run(args);
 if (exit !== null) process.exitCode = exit;

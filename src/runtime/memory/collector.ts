@@ -5,7 +5,7 @@ import type { Addon } from '../native/addon.ts';
 
 /** An ordinary node's heap is below half of this. Marking it takes about a fifth of a second. */
 const SMALL_HEAP_BYTES_MAX = 64 * 2 ** 20;
-const GROWTH_FLAG = '--heap-growing-percent=';
+export const GROWTH_FLAG = '--heap-growing-percent=';
 const LARGE_HEAP_GROWTH_PERCENT = 50;
 
 export interface Collector {
@@ -20,12 +20,13 @@ export interface Collector {
   trim(): void;
 }
 
-export function openCollector(addon: Addon | null): Collector {
+/** `flags` are those that V8 runs with. */
+export function openCollector(addon: Addon | null, flags = process.execArgv): Collector {
   let trim = addon?.trimHeap;
   return {
     residentBytes: () => process.memoryUsage.rss(),
     busyMs: () => performance.eventLoopUtilization().active,
-    limitGrowth: growthLimiter(),
+    limitGrowth: growthLimiter(flags),
     collect,
     trim: () => {
       trim ??= foreignTrim();
@@ -44,8 +45,8 @@ const oldHeapBytes = (): number =>
  * bin/kv lets the heap grow to four times its live objects. After the largest request, that would be
  * gigabytes of garbage. A program that embeds a node has no such flag, and keeps V8's own policy.
  */
-function growthLimiter(): () => void {
-  const given = process.execArgv.findLast((flag) => flag.startsWith(GROWTH_FLAG));
+function growthLimiter(flags: readonly string[]): () => void {
+  const given = flags.findLast((flag) => flag.startsWith(GROWTH_FLAG));
   let wasLarge = false;
   return () => {
     if (given === undefined) return;

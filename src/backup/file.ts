@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
-import { crc32, zstdCompress, zstdDecompress } from 'node:zlib';
+import { constants, crc32, zstdCompress, zstdDecompress } from 'node:zlib';
 import { type Identities, keyFaultOf, type Recipients } from './encryption/keys.ts';
 import { BackupError, damaged, removed } from './failure.ts';
 import { FORMAT_VERSION, type Manifest, type Section } from './manifest.ts';
@@ -24,6 +24,11 @@ const CHUNK_BYTES = 1024 * 1024;
 const CHUNK_BYTES_MAX = 32 * 1024 * 1024;
 const READ_BYTES = 8 * 1024 * 1024;
 const TAIL_BYTES = 256 * 1024;
+/** Other threads compress or decompress this many chunks while the caller works on an earlier one. */
+const CHUNKS_AHEAD = 2;
+
+/** Level 1 takes half of the CPU time of the default level, 3. */
+const FAST_LEVEL = { [constants.ZSTD_c_compressionLevel]: 1 };
 
 const compress = promisify(zstdCompress);
 const decompress = promisify(zstdDecompress);
@@ -35,8 +40,30 @@ function headerOf(version: number): Buffer {
   return header;
 }
 
-const crcOf = (chunk: Buffer): number =>
-  crc32(chunk.subarray(CHUNK_HEADER_BYTES), crc32(chunk.subarray(0, 4)));
+const crcOf = (header: Uint8Array, payload: Uint8Array): number =>
+  crc32(payload, crc32(header.subarray(0, 4)));
+
+/** Yields the results in order. A failure of `items` comes after the results of the items before it. */
+async function* mapAhead<Item, Result>(
+  items: AsyncIterable<Item>,
+  start: (item: Item) => Promise<Result>,
+): AsyncGenerator<Result> {
+  const running: Promise<Result>[] = [];
+  try {
+    for await (const item of items) {
+      running.push(start(item));
+      // The failure is thrown when its result is due.
+      running.at(-1)!.catch(() => null);
+      if (running.length <= CHUNKS_AHEAD) continue;
+      yield await running[0]!;
+      running.shift();
+    }
+  } catch (error) {
+    running.push(Promise.reject(error));
+    running.at(-1)!.catch(() => null);
+  }
+  for (const result of running) yield await result;
+}
 
 /** Yield `header`, each `section` and the `end`, in this order. */
 export class FileWriter {
@@ -50,21 +77,22 @@ export class FileWriter {
   }
 
   /** No piece is split between chunks. */
-  section(pieces: Chunks): AsyncGenerator<Buffer, Section> {
+  section(pieces: Chunks): AsyncGenerator<Uint8Array, Section> {
     return this.sectionOfPayloads(payloadsOf(pieces));
   }
 
   /** Each payload becomes one chunk, unchanged. */
-  async *sectionOfPayloads(payloads: Chunks): AsyncGenerator<Buffer, Section> {
+  async *sectionOfPayloads(payloads: Chunks): AsyncGenerator<Uint8Array, Section> {
     const start = this.bytes;
     const hash = sha256();
     for await (const packed of payloads) {
-      const chunk = Buffer.concat([Buffer.alloc(CHUNK_HEADER_BYTES), packed]);
-      chunk.writeUInt32LE(packed.length);
-      chunk.writeUInt32LE(crcOf(chunk), 4);
-      hash.update(chunk);
-      this.bytes += chunk.length;
-      yield chunk;
+      const header = Buffer.alloc(CHUNK_HEADER_BYTES);
+      header.writeUInt32LE(packed.length);
+      header.writeUInt32LE(crcOf(header, packed), 4);
+      hash.update(header).update(packed);
+      this.bytes += header.length + packed.length;
+      yield header;
+      yield packed;
     }
     return { start, end: this.bytes, sha256: hash.digest('hex') };
   }
@@ -85,11 +113,13 @@ export function manifestFile(manifest: Manifest): Buffer[] {
 }
 
 /** Compresses the pieces. With `recipients`, each payload is an age file of its own. */
-export async function* payloadsOf(pieces: Chunks, recipients?: Recipients) {
-  for await (const raw of gathered(pieces)) {
-    const packed = await compress(raw, { chunkSize: CHUNK_BYTES / 4 });
-    yield recipients === undefined ? packed : await recipients.encrypt(packed);
-  }
+export function payloadsOf(pieces: Chunks, recipients?: Recipients): AsyncGenerator<Uint8Array> {
+  return mapAhead(gathered(pieces), async (raw) => {
+    // The result fits one buffer of this size, so it takes one call of another thread and no copy.
+    const chunkSize = raw.length + (raw.length >>> 7) + 1024;
+    const packed = await compress(raw, { chunkSize, params: FAST_LEVEL });
+    return recipients === undefined ? packed : await recipients.encrypt(packed);
+  });
 }
 
 async function* gathered(pieces: Chunks): AsyncGenerator<Buffer> {
@@ -184,15 +214,17 @@ export class BackupFile<Known extends Manifest = Manifest> {
     if (this.keyFault !== null) throw this.keyFault;
     // A full backup is encrypted as a whole, so its reader has decrypted the payloads already.
     const isEncrypted = this.manifest.kind === 'log' && this.manifest.recipients !== undefined;
-    let at = section.start;
-    for await (const payload of this.payloads(section)) {
+    const unpack = async (payload: Buffer) => {
       const size = CHUNK_HEADER_BYTES + payload.length;
       const options = {
         maxOutputLength: CHUNK_BYTES_MAX,
         chunkSize: Math.min(8 * size, 2 * CHUNK_BYTES),
       };
       const packed = isEncrypted ? await this.#identities!.decrypt(payload) : payload;
-      const content = packed && (await decompress(packed, options).catch(() => null));
+      return { size, content: packed && (await decompress(packed, options).catch(() => null)) };
+    };
+    let at = section.start;
+    for await (const { size, content } of mapAhead(this.payloads(section), unpack)) {
       if (content === null) throw damaged(this.path, `has a damaged chunk at byte ${at}`);
       yield content;
       at += size;
@@ -202,31 +234,41 @@ export class BackupFile<Known extends Manifest = Manifest> {
 
   /** Each chunk is checked before its payload is yielded, and the SHA-256 after the last. */
   async *payloads(section: Section): AsyncGenerator<Buffer> {
-    const hash = sha256();
-    let held: Buffer = Buffer.alloc(0);
+    const [hash, take] = [sha256(), this.#readerOf(section)];
     for (let at = section.start; at < section.end;) {
       const wrong = () => damaged(this.path, `has a damaged chunk at byte ${at}`);
-      if (held.length < CHUNK_HEADER_BYTES) held = await this.#more(held, at, section);
-      const size = held.length < 4 ? 0 : CHUNK_HEADER_BYTES + held.readUInt32LE(0);
-      if (size === 0 || size > CHUNK_BYTES_MAX || at + size > section.end) throw wrong();
-      while (held.length < size) held = await this.#more(held, at, section);
-      const chunk = held.subarray(0, size);
-      if (chunk.readUInt32LE(4) !== crcOf(chunk)) throw wrong();
-      hash.update(chunk);
-      yield chunk.subarray(CHUNK_HEADER_BYTES);
-      held = held.subarray(size);
+      if (at + CHUNK_HEADER_BYTES > section.end) throw wrong();
+      const header = await take(CHUNK_HEADER_BYTES);
+      const size = CHUNK_HEADER_BYTES + header.readUInt32LE(0);
+      if (size > CHUNK_BYTES_MAX || at + size > section.end) throw wrong();
+      const payload = await take(size - CHUNK_HEADER_BYTES);
+      if (header.readUInt32LE(4) !== crcOf(header, payload)) throw wrong();
+      hash.update(header).update(payload);
+      yield payload;
       at += size;
     }
     if (hash.digest('hex') !== section.sha256) throw damaged(this.path, 'has the wrong SHA-256');
   }
 
-  /** `held` has the bytes from `at` on. */
-  async #more(held: Buffer, at: number, { end }: Section): Promise<Buffer> {
-    const [from, to] = [at + held.length, Math.min(end, at + held.length + READ_BYTES)];
-    const bytes = await this.#read(from, to);
-    if (bytes === null) throw removed(this.path);
-    if (bytes.length === 0) throw damaged(this.path, `is cut off at byte ${from}`);
-    return held.length === 0 ? bytes : Buffer.concat([held, bytes]);
+  /** Returns a function that takes the section's next bytes. It copies only those that span two reads. */
+  #readerOf({ start, end }: Section): (bytes: number) => Promise<Buffer> {
+    let held: Buffer = Buffer.alloc(0);
+    let from = start;
+    return async (bytes) => {
+      const parts: Buffer[] = [];
+      while (held.length < bytes) {
+        parts.push(held);
+        bytes -= held.length;
+        const next = await this.#read(from, Math.min(end, from + READ_BYTES));
+        if (next === null) throw removed(this.path);
+        if (next.length === 0) throw damaged(this.path, `is cut off at byte ${from}`);
+        held = next;
+        from += next.length;
+      }
+      const last = held.subarray(0, bytes);
+      held = held.subarray(bytes);
+      return parts.length === 0 ? last : Buffer.concat([...parts, last]);
+    };
   }
 }
 

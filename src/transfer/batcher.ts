@@ -28,6 +28,7 @@ const BATCHES_AT_ONCE = 4;
 const USUAL_LIMITS = { commands: 1000, words: Infinity, bytes: 256 * 1024 };
 /** A batch is full at this much work (core/budget), if its writer can tell the work of its units. */
 export const BATCH_WORK_MAX = 2 ** 27;
+const EXPECTED_BYTES_MAX = 2 * 1024 * 1024;
 /** Where an encoded command has its number of words. */
 const WORDS_AT = 4;
 
@@ -70,8 +71,10 @@ class Batch {
   /** Whether the batch's first unit must wait for the batches before it. */
   waits = false;
 
-  constructor(first: number) {
+  /** `bytesExpected` saves growing the buffer. */
+  constructor(first: number, bytesExpected = 0) {
     this.first = first;
+    if (bytesExpected > this.list.bytes.length) this.list.bytes = new Uint8Array(bytesExpected);
   }
 
   endUnit(): void {
@@ -173,7 +176,10 @@ export class Batcher {
     const { batchesAtOnce = BATCHES_AT_ONCE } = this.#sender;
     if (this.#inFlight >= (this.isFull && !batch.waits ? batchesAtOnce : 1)) return;
     const units = { from: batch.first, to: batch.first + batch.units };
-    this.#batch = new Batch(units.to);
+    this.#batch = new Batch(
+      units.to,
+      Math.ceil(1.125 * Math.min(batch.list.used, EXPECTED_BYTES_MAX)),
+    );
     this.#inFlight++;
     this.#latest = this.#send(batch, units, earlier)
       .catch((error) => {

@@ -15,6 +15,8 @@ const TEMPORARY = '.apexkv-partial-';
 /** A temporary file that has not changed for this long was left by a crash. */
 const ABANDONED_MS = 86_400_000;
 const STATS_AT_ONCE = 256;
+/** A large file is synced in steps while it is written, so that little is left for the last sync. */
+const SYNC_EVERY_BYTES = 32 * 1024 * 1024;
 
 function ignoreMissing(error: NodeJS.ErrnoException): null {
   if (error.code === 'ENOENT') return null;
@@ -73,11 +75,17 @@ export class Folder implements Place {
       const file = await open(temporary, 'wx', 0o600);
       process.on('exit', discard);
       try {
-        let bytes = 0;
+        let [bytes, syncedBytes, syncing] = [0, 0, Promise.resolve()];
         for await (const chunk of chunks) {
           await file.appendFile(chunk);
           bytes += chunk.length;
+          if (bytes - syncedBytes < SYNC_EVERY_BYTES) continue;
+          await syncing;
+          [syncedBytes, syncing] = [bytes, file.datasync()];
+          // The next wait for it throws the failure.
+          syncing.catch(() => null);
         }
+        await syncing;
         await file.sync();
         await file.close();
         await this.#demandSize(name, temporary, bytes);

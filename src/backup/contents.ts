@@ -51,6 +51,8 @@ export interface Item {
   readonly isLeased: boolean;
 }
 
+export type ItemHead = Omit<Item, 'value' | 'expiresAt'>;
+
 export type KeyFilter = (database: number, bytes: Uint8Array, from: number, to: number) => boolean;
 
 /** The fields of a hash expire as at log time `time`. */
@@ -118,32 +120,54 @@ export function* itemsOf(
   wants: KeyFilter,
   level = SINCE.leanCollections - 1,
 ): Generator<Item> {
-  for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
-    const { database } = table;
-    yield* itemsAmong(
-      { state, database, records: () => recordsOf(table, HEAD_ONLY) },
-      time,
-      wants,
-      level,
-    );
+  for (const database of databasesOf(state)) yield* itemsAmong(database, time, wants, level);
+}
+
+/** The same for all keys, without reading a value. */
+export function* headsOf(state: StoreState, time: number, level: number): Generator<ItemHead> {
+  for (const { database, records, leases } of databasesOf(state)) {
+    const isLeased = leasedAmong(state, leases ?? records());
+    for (const record of records()) {
+      const deadline = state.leaseClock.deadlineOf(record);
+      if (hasPassed(deadline, time)) continue;
+      yield {
+        database,
+        key: record.bytes.subarray(record.keyAt, record.keyAt + record.keyBytes),
+        endsAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
+        bytes: logicalBytesOf(record, level),
+        isLeased: isLeased(record),
+      };
+    }
   }
 }
+
+const databasesOf = (state: StoreState): Database[] =>
+  state.tables
+    .filter(({ database }) => database < DATABASES)
+    .map((table) => ({
+      state,
+      database: table.database,
+      records: () => recordsOf(table, HEAD_ONLY),
+      ...(table.leaseKeys === 0 && { leases: [] }),
+    }));
 
 interface Database {
   readonly state: StoreState;
   readonly database: number;
   /** Of a cold record, it yields only the head. */
   readonly records: () => Iterable<RecordView>;
+  /** The records that are leases, if they are known without a walk. */
+  readonly leases?: readonly RecordView[];
 }
 
 export function* itemsAmong(
-  { state, database, records }: Database,
+  { state, database, records, leases }: Database,
   time: number,
   wants: KeyFilter,
   level = SINCE.leanCollections - 1,
 ): Generator<Item> {
   const opened = opener(state, time);
-  const isLeased = leasedAmong(state, records());
+  const isLeased = leasedAmong(state, leases ?? records());
   for (const record of records()) {
     const deadline = state.leaseClock.deadlineOf(record);
     const keyEnd = record.keyAt + record.keyBytes;

@@ -271,7 +271,7 @@ async function loadSnapshot(survivor: Survivor, progress: Progress): Promise<Rep
   const replica: Replica =
     snapshotIndex === 0
       ? new Replica(group)
-      : await Replica.load(contentOf(file, progress), group, file, path);
+      : await Replica.load(contentOf(file, progress), group, file, { directory: path });
   const { appliedIndex, appliedTerm } = replica.state;
   if (appliedIndex === snapshotIndex && appliedTerm === snapshotTerm) return replica;
   throw damaged(file, 'is not the snapshot that the log continues');

@@ -1,5 +1,5 @@
 /** The tools on a real node whose values lie on disk, while their own values go to scratch files. */
-import {
+import fs, {
   cpSync,
   existsSync,
   readdirSync,
@@ -20,10 +20,10 @@ import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { opener } from './contents.ts';
-import { takeFull } from './full.ts';
+import { takeFull, writeFull } from './full.ts';
 import { historyOf, type KeyEvent } from './history.ts';
-import { Replica, replicaAt } from './replica.ts';
-import { SCRATCH } from './replica-values.ts';
+import { loadFull, Replica, replicaAt } from './replica.ts';
+import { SCRATCH, ValueNeeded } from './replica-values.ts';
 import { nextEntry } from './restore/settling.ts';
 import { editsOf, imageOf } from './standby/edits.ts';
 import { cutOverFrom } from './standby/switch-over.ts';
@@ -115,6 +115,43 @@ test('an archive of cold data verifies and restores, with most values outside th
   expect(await verifyArchive(plan.archive, new Transcript())).toEqual([]);
   expect(coldBytes((await replayed(plan)).state)).toBeGreaterThan(4 * KEYS * 2000);
   expect(await restored(plan)).toEqual(await contentOf(node));
+});
+
+test('a backup and its verification write no scratch file, and a dropped value cannot be read', async () => {
+  const node = await coldNode();
+  const scratch = vi.spyOn(fs, 'statfsSync');
+  onTestFinished(() => scratch.mockRestore());
+  const { archive } = await node.backUp();
+  expect(await verifyArchive(archive, new Transcript())).toEqual([]);
+  const replica = await loadFull(archive.fulls[0]!, 0, new Transcript(), { needsValues: false });
+  expect(coldBytes(replica.state)).toBeGreaterThan(3 * KEYS * 2000);
+  expect(() => replica.apply(nextEntry(replica.state, ['APPEND', 'string0', 'x']))).toThrow(
+    ValueNeeded,
+  );
+  const scratchCalls = () =>
+    scratch.mock.calls.filter(([path]) => !`${path}`.startsWith(node.directory));
+  expect(scratchCalls()).toEqual([]);
+  await loadFull(archive.fulls[0]!, 0, new Transcript());
+  expect(scratchCalls()).not.toEqual([]);
+});
+
+test('a load keeps its values in memory if a write to a scratch file fails', async () => {
+  const node = await coldNode();
+  const [plan, content] = [await node.backUp(), await contentOf(node)];
+  const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const failing = vi.spyOn(fs, 'writeSync').mockReturnValue(0);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const replica = await replayed(plan);
+  failing.mockRestore();
+  expect(`${warn.mock.calls[0]}`).toMatch(/values stay in memory, because a write in/);
+  expect(coldBytes(replica.state)).toBe(0);
+  const place = new MemoryPlace();
+  const job = { place, name: 'again.apexkv', origin: 'create', groups: 1 } as const;
+  await writeFull({ ...job, cluster: plan.archive.fulls[0]!.manifest.cluster }, async () => ({
+    pieces: replica.snapshot(),
+    time: 0,
+  }));
+  expect(await restored(planLatest(await archiveIn(place)))).toEqual(content);
 });
 
 test('`kv recover` copies the values of a snapshot with stubs, and never hides a lost one', async () => {

@@ -5,6 +5,8 @@
  * 2. Scratch files have no name, so they vanish with the process, or when the store is collected.
  * 3. A standby runs for months, so a scratch file that is mostly garbage is emptied and closed.
  * 4. Without room for scratch files, the values stay in memory. A node's files are only read.
+ * 5. The values of a snapshot that exceeds the budget go straight to scratch files, in the order in
+ *    which a walk over the keys reads them. A load that needs no values keeps only their CRCs.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,13 +14,15 @@ import { dirname, join } from 'node:path';
 import { attempt } from '../base/attempt.ts';
 import { locateValue, valueText } from '../core/engine/cold/damage.ts';
 import { makeBlock, planExport } from '../core/engine/cold/export.ts';
-import { Batch, gather } from '../core/engine/cold/spill.ts';
+import { Batch, gather, mayLeave, stubFor } from '../core/engine/cold/spill.ts';
 import { Sweep } from '../core/engine/cold/sweep.ts';
 import { idOfRecord, type ValueId } from '../core/engine/cold/value-id.ts';
 import type { Damage, ValueFile } from '../core/engine/cold/values.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { freeSome } from '../core/engine/table/reclaim.ts';
+import type { RecordView } from '../core/engine/table/record.ts';
+import type { Table } from '../core/engine/table/table.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import { freeBytesOf } from '../runtime/disk/free-space.ts';
@@ -58,6 +62,10 @@ export class ReplicaValues {
   readonly #scratch = new Map<string, number>();
   #folder = '';
   #appending: ValueFile | null = null;
+  /** The values that have stubs since the last `relieve`, and are not written yet. */
+  #loaded: Batch | null = null;
+  /** The stubs of dropped values name this file, which does not exist. */
+  #dropped: ValueFile | null = null;
   /** The least that the store has taken in memory since its values last left. */
   #lowBytes = 0;
   /** What it has read of cold values since it was last relieved. Writes may have brought those back. */
@@ -79,25 +87,32 @@ export class ReplicaValues {
       this.#readBytes += bytes;
       cold.mustLeave = 4 * this.#readBytes > SCRATCH.budgetBytes;
     };
+    cold.stubOf = (table, record) => this.#stubOf(table, record);
     cold.mayLackFiles = directory !== '';
     cold.readNow = (file, offset, into) => {
       const fd = this.#scratch.get(file);
+      if (file === this.#dropped?.name) return false;
       if (fd === undefined) return reads.readNow(file, offset, into);
       return attempt(() => fs.readSync(fd, into, 0, into.length, offset)) === into.length;
     };
     OPEN_FILES.register(cold, closerOf(this.#scratch, reads));
   }
 
+  /** Makes the next load drop the values that could leave memory. Reading one of them throws `ValueNeeded`. */
+  drop(): void {
+    this.#dropped = this.#state.slab.cold.addFile();
+  }
+
   /** Rule 1. It invalidates all views of the store, which must not be running a command. */
   relieve(): void {
-    const { slab, settings, loading, paused } = this.#state;
+    const { slab, loading, paused } = this.#state;
+    this.#writeLoaded();
     this.#readBytes = 0;
     slab.cold.mustLeave = false;
     const usedBytes = slab.usedUnits * UNIT_BYTES;
-    const groups = (settings ?? loading?.head?.settings)?.groupCount ?? 1;
     this.#lowBytes = Math.min(this.#lowBytes, usedBytes);
     // A lap visits the keys too, so laps become rarer as those grow.
-    const growthMax = Math.max(SCRATCH.budgetBytes / groups, this.#lowBytes / 8);
+    const growthMax = Math.max(this.#budgetBytes, this.#lowBytes / 8);
     if (usedBytes - this.#lowBytes < growthMax) return;
     const { valueBytesMin } = SCRATCH;
     const limits = { valueBytesMin, bytesMax: PIECE_BYTES, visitsMax: Number.POSITIVE_INFINITY };
@@ -106,13 +121,50 @@ export class ReplicaValues {
       do this.#write((batchOf) => gather(this.#state, batchOf, limits));
       while (slab.hand !== 0);
     } catch (error) {
-      if (!(error instanceof NoRoom)) throw error;
-      const advice = 'Set TMPDIR to a folder with room for the data';
-      const warning = `warning: values stay in memory, because ${error.message}. ${advice}\n`;
-      if (!this.#hasWarned) process.stderr.write(warning);
-      this.#hasWarned = true;
+      this.#warn(error);
     }
     this.#lowBytes = slab.usedUnits * UNIT_BYTES;
+  }
+
+  get #budgetBytes(): number {
+    const { settings, loading } = this.#state;
+    return SCRATCH.budgetBytes / ((settings ?? loading?.head?.settings)?.groupCount ?? 1);
+  }
+
+  /** Rule 4. It throws any other error again. */
+  #warn(error: unknown): void {
+    if (!(error instanceof NoRoom)) throw error;
+    const advice = 'Set TMPDIR to a folder with room for the data';
+    const warning = `warning: values stay in memory, because ${error.message}. ${advice}\n`;
+    if (!this.#hasWarned) process.stderr.write(warning);
+    this.#hasWarned = true;
+  }
+
+  /** Rule 5. */
+  #stubOf(table: Table, record: RecordView): number {
+    const { slab, loading } = this.#state;
+    if (loading === null || record.valueBytes < SCRATCH.valueBytesMin) return 0;
+    if (!mayLeave(table, record)) return 0;
+    if (this.#dropped !== null)
+      return stubFor(slab, record, { file: this.#dropped.number, offset: 0 });
+    if (this.#hasWarned || loading.head!.logicalBytes <= this.#budgetBytes) return 0;
+    try {
+      this.#loaded ??= this.#newBatch();
+      return stubFor(slab, record, this.#loaded.add(table, record));
+    } catch (error) {
+      this.#warn(error);
+      return 0;
+    }
+  }
+
+  #writeLoaded(): void {
+    try {
+      if (this.#loaded !== null) this.#store(this.#loaded);
+    } catch (error) {
+      this.#warn(error);
+      this.#loaded!.takeBack();
+    }
+    this.#loaded = null;
   }
 
   /** Reads the node's files, and returns the values that the store needs of them and that are damaged. */
@@ -165,6 +217,7 @@ export class ReplicaValues {
   }
 
   faultOf(file: string): BackupError {
+    if (file === this.#dropped?.name) return new ValueNeeded('BACKUP_DAMAGED', 'a dropped value');
     if (!this.#scratch.has(file))
       return damaged(join(this.#directory, file), 'has a damaged value');
     return new BackupError('PLACE_FAILED', `a scratch file in ${this.#folder} is damaged`);
@@ -215,13 +268,21 @@ export class ReplicaValues {
   /** Writes the values that `fill` adds to a batch, and gives them stubs. */
   #write(fill: (batchOf: () => Batch) => unknown): void {
     const batches: Batch[] = [];
-    fill(() => (batches[0] ??= new Batch(this.#fileWithRoom(), 1.25 * PIECE_BYTES)));
+    fill(() => (batches[0] ??= this.#newBatch()));
     for (const batch of batches) {
-      const [fd, bytes] = [this.#scratch.get(batch.file.name)!, batch.seal()];
-      const written = attempt(() => fs.writeSync(fd, bytes, 0, bytes.length, batch.offset));
-      if (written !== bytes.length) throw new NoRoom(`a write in ${this.#folder} has failed`);
+      this.#store(batch);
       batch.adopt(this.#state, Number.POSITIVE_INFINITY);
     }
+  }
+
+  #newBatch(): Batch {
+    return new Batch(this.#fileWithRoom(), 1.25 * PIECE_BYTES);
+  }
+
+  #store(batch: Batch): void {
+    const [fd, bytes] = [this.#scratch.get(batch.file.name)!, batch.seal()];
+    const written = attempt(() => fs.writeSync(fd, bytes, 0, bytes.length, batch.offset));
+    if (written !== bytes.length) throw new NoRoom(`a write in ${this.#folder} has failed`);
   }
 
   #fileWithRoom(): ValueFile {

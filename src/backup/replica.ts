@@ -34,7 +34,7 @@ import { isOfOtherHistory, otherHistoryText } from './joining.ts';
 import { listLogs, openLog, outermost, reachOf, timesIn } from './log-file.ts';
 import type { ReadEntry } from './manifest.ts';
 import type { Chunks } from './places/place.ts';
-import { ReplicaValues } from './replica-values.ts';
+import { ReplicaValues, ValueNeeded } from './replica-values.ts';
 import { type GroupPlan, stateIn } from './timeline.ts';
 
 const SLICE_BYTES = 1024 * 1024;
@@ -69,6 +69,13 @@ export function useHelper() {
   return addon;
 }
 
+interface Loading {
+  /** The folder with the value files that stubs name. */
+  readonly directory?: string;
+  /** False: the caller will read no value and apply no entry, so large values are checked and dropped. */
+  readonly needsValues?: boolean;
+}
+
 export class Replica {
   readonly state: StoreState;
   readonly out = newStoreOut();
@@ -87,12 +94,13 @@ export class Replica {
     this.values = new ReplicaValues(this.state, directory);
   }
 
-  /** The first chunk has the whole HEAD block. `path` is for messages. `directory` has the files that stubs name. */
-  static async load(chunks: Chunks, group: number, path: string, directory = ''): Promise<Replica> {
+  /** The first chunk has the whole HEAD block. `path` is for messages. */
+  static async load(chunks: Chunks, group: number, path: string, how: Loading = {}) {
     let replica: Replica | null = null;
     for await (const bytes of chunks) {
       if (replica === null) {
-        replica = new Replica(group, headIn(bytes, group)?.expiredPerEntryMax, directory);
+        replica = new Replica(group, headIn(bytes, group)?.expiredPerEntryMax, how.directory);
+        if (how.needsValues === false) replica.values.drop();
         replica.step({ kind: 'load-begin', rebuild: false });
       }
       replica.step({ kind: 'load', bytes: plain(bytes) });
@@ -180,14 +188,24 @@ export class Replica {
 export const plain = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array =>
   new Uint8Array(buffer, byteOffset, length);
 
-export function loadFull(full: Full, group: number, progress: Progress): Promise<Replica> {
+export function loadFull(
+  full: Full,
+  group: number,
+  progress: Progress,
+  how: Loading = {},
+): Promise<Replica> {
   const section = stateIn(full, group);
   let done = 0;
   const chunks = full.read(section, (bytes) => {
     done += bytes;
     progress.show('loading the snapshot', done, section.end - section.start, sizeText);
   });
-  return Replica.load(chunks, group, full.path);
+  return Replica.load(chunks, group, full.path, how).catch((error) => {
+    // Opening an index may read a long name from a blob.
+    if (how.needsValues === false && error instanceof ValueNeeded)
+      return loadFull(full, group, progress);
+    throw error;
+  });
 }
 
 export interface Replay {

@@ -93,13 +93,14 @@ export async function verifyArchive(
   for (const group of groupsOf(archive)) {
     const runs = await continuedRunsOf(archive, group);
     for (const full of archive.fulls) {
-      const replica = await loadFull(full, group, progress).catch(noting(full));
+      const run = runs.find(({ bases }) => bases.includes(full));
+      const needsValues = run !== undefined && run.index > stateIn(full, group).index;
+      const replica = await loadFull(full, group, progress, { needsValues }).catch(noting(full));
       if (replica !== null && full === newest) {
         for (const [part, count] of COUNTERS) {
           held.set(part, count(replica.state, held.get(part) ?? 0));
         }
       }
-      const run = runs.find(({ bases }) => bases.includes(full));
       if (runs.some(({ strangers }) => strangers.includes(full))) strange.add(full);
       if (replica === null) continue;
       if (run !== undefined) {

@@ -31,7 +31,7 @@ import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
 import { evictionOf, memoryWith } from '../../transfer/safety/eviction.ts';
 import { converse, requesting, voiceOf, waitingOn } from '../../transfer/talk.ts';
 import { endOf } from '../archive.ts';
-import { awaitingUsersOf, type Item, itemsOf, usersOf } from '../contents.ts';
+import { awaitingUsersOf, headsOf, type ItemHead, itemsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
@@ -131,7 +131,7 @@ const inCatalog =
     group.state.config.group === CATALOG_GROUP ? await carrier(group) : null;
 
 /** Returns the figure of the report that counts the key. Only `keys` are restored. */
-function fateOf({ key, endsAt, isLeased }: Item, now: number) {
+function fateOf({ key, endsAt, isLeased }: ItemHead, now: number) {
   if (isLeased) return 'leased';
   if (endsAt !== null && endsAt <= now) return 'expired';
   return isTooLong(key) ? 'tooLong' : 'keys';
@@ -330,10 +330,11 @@ class WholeRestore {
   }
 
   #takeKeys({ state, time, now }: Loaded) {
-    const items = () => itemsOf(state, time, () => true, this.#status.level);
+    const { level } = this.#status;
     let total = 0;
-    for (const item of items()) {
-      const [{ key, database, bytes }, fate] = [item, fateOf(item, now)] as const;
+    for (const item of headsOf(state, time, level)) {
+      const { key, database, bytes } = item;
+      const fate = fateOf(item, now);
       this.report[fate]++;
       if (fate === 'tooLong')
         this.#job.account.miss({ part: 'keys', text: longKeyText(key, database) });
@@ -341,6 +342,7 @@ class WholeRestore {
       this.#bytes[this.#filler.ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
     }
+    const items = () => itemsOf(state, time, () => true, level);
     const kept = items().filter((item) => fateOf(item, now) === 'keys');
     return async () => {
       await this.#write(kept, total, (item) => this.#filler.add(item));

@@ -14,7 +14,12 @@ export function* recordsOf(table: Table, isHeadOnly = false): Generator<RecordVi
 }
 
 /** Returns the key's record even if it has expired, or null. */
-export function recordAt(state: StoreState, database: number, key: Uint8Array, isHeadOnly = false) {
+export function recordAt(
+  state: Pick<StoreState, 'tables'>,
+  database: number,
+  key: Uint8Array,
+  isHeadOnly = false,
+) {
   const table = state.tables.find((it) => it.database === database);
   if (table === undefined || !table.locate(key, 0, key.length)) return null;
   const [record, { slab, address }] = [newRecordView(), table];

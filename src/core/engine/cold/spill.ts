@@ -32,6 +32,7 @@ import {
   type RecordView,
   readRecord,
 } from '../table/record.ts';
+import type { Slab } from '../table/slab.ts';
 import type { Table } from '../table/table.ts';
 import {
   BATCH_ALIGN_BYTES,
@@ -66,10 +67,11 @@ export class Batch {
     return this.#sink.bodyBytes;
   }
 
-  add(table: Table, record: RecordView): void {
+  add(table: Table, record: RecordView): Place {
     const place = { file: this.file.number, offset: this.offset + this.bytes };
     putStored(this.#sink, record, table.database, place);
     this.#tables.push(table);
+    return place;
   }
 
   /** Ends the batch, and returns the bytes to write at its offset. */
@@ -93,19 +95,38 @@ export class Batch {
       const offset = this.offset + this.#adoptedAt - BLOCK_HEADER_BYTES;
       this.#adoptedAt = readStored(bytes, this.#adoptedAt, item);
       if (!current.includes(table) || !locateSame(table, item, record)) continue;
-      const skeleton = item.isTyped ? skeletonOf(bytes, item.valueAt) : EMPTY;
-      table.store(newStub(state.slab, item, { file: this.file.number, offset }, skeleton));
+      table.store(stubFor(state.slab, item, { file: this.file.number, offset }));
+    }
+  }
+
+  /** For a batch that cannot be written, although its records have stubs already: gives them their values back. */
+  takeBack(): void {
+    const item = newRecordView();
+    for (const table of this.#tables) {
+      this.#adoptedAt = readStored(this.#sink.bytes, this.#adoptedAt, item);
+      table.locate(item.bytes, item.keyAt, item.keyAt + item.keyBytes);
+      table.store(newRecord(table.slab, item));
     }
   }
 }
 
+/** Returns the address of a new stub for a record that has its value. */
+export const stubFor = (slab: Slab, record: RecordView, place: Place): number =>
+  newStub(slab, record, place, record.isTyped ? skeletonOf(record.bytes, record.valueAt) : EMPTY);
+
+const isForValues = ({ database }: Table): boolean => database < DATABASES || database === PAGES;
+
+/** Rule 4, for a record that has its value. */
+export const mayLeave = (table: Table, record: RecordView): boolean =>
+  table.level >= SINCE.valueFiles && isForValues(table) && !mustStay(record);
+
 /** The tables whose values may leave. A load comes first, because it is about to replace the others. */
 function tablesOf({ loading, settings, tables }: StoreState): Table[] {
-  const mayLeave = (level = 0): boolean => level >= SINCE.valueFiles;
+  const hasFiles = (level = 0): boolean => level >= SINCE.valueFiles;
   return [
-    ...(mayLeave(loading?.head?.settings.featureLevel) ? loading!.tables : []),
-    ...(mayLeave(settings?.featureLevel) ? tables : []),
-  ].filter(({ database }) => database < DATABASES || database === PAGES);
+    ...(hasFiles(loading?.head?.settings.featureLevel) ? loading!.tables : []),
+    ...(hasFiles(settings?.featureLevel) ? tables : []),
+  ].filter(isForValues);
 }
 
 /** Locates the item's key, and reads its head into `record`. True: that is the item's record. */
@@ -140,7 +161,9 @@ function mayBePage({ bytes, keyAt, keyBytes, valueAt, valueBytes }: RecordView):
 
 /** The load of a snapshot stores a value of an unknown type before it fails. */
 const mustStay = (record: RecordView): boolean =>
-  isLease(record) || !COLLECTION_TYPES[record.bytes[record.valueAt]!];
+  record.isTyped
+    ? isLease(record) || !COLLECTION_TYPES[record.bytes[record.valueAt]!]
+    : mayBePage(record);
 
 /** The hand goes on for so much, and takes values of at least `valueBytesMin`. */
 export interface Gathering {
@@ -169,7 +192,7 @@ export function gather(state: StoreState, batchOf: () => Batch, limits: Gatherin
     for (const address of addresses) {
       readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
       if (record.isCold || record.valueBytes < valueBytesMin) continue;
-      if (record.isTyped ? mustStay(record) : mayBePage(record)) continue;
+      if (mustStay(record)) continue;
       const owner = tables.findIndex((it) => it.locateRecord(address) && it.address === address);
       if (owner < 0) continue;
       // Neighbours are mostly of one table.

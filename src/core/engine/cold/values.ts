@@ -11,6 +11,7 @@ import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { type DiskFile, valueFilePrefix } from '../../disk.ts';
 import { fileOfStub, offsetOfStub, type RecordView } from '../table/record.ts';
+import type { Table } from '../table/table.ts';
 import { keyOffsetOf, LOST_FILE, type Place, storedBytesOf, valueFileName } from './file-format.ts';
 import { idOfRecord, type KeyName, type ValueId } from './value-id.ts';
 
@@ -96,6 +97,8 @@ export class ColdValues {
   readNow: ReadNow | null = null;
   /** Called after each read of a cold value, with its length and whether the store has waited for the file. */
   onRead: ((bytes: number, hasWaited: boolean) => void) | null = null;
+  /** A tool's load offers each record here. It returns the address of a stub to store instead, or 0. */
+  stubOf: ((table: Table, record: RecordView) => number) | null = null;
   /** The work that the reads of a script's running slice are worth. They shorten the turn after it. */
   scriptWaitWork = 0;
   /** Items that were read ahead of their requests, by `idOfPlace`. The code that adds an item also removes it. */

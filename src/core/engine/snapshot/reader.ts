@@ -13,7 +13,7 @@ import type { GroupId } from '../../../base/units.ts';
 import { SINCE } from '../../capabilities.ts';
 import { CELL_PART_BYTES_MAX } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
-import { SESSION_WINDOW } from '../../types.ts';
+import { CATALOG, SESSION_WINDOW } from '../../types.ts';
 import { LOST_FILE } from '../cold/file-format.ts';
 import { newStub } from '../cold/stubs.ts';
 import type { LeaseClock } from '../lease-clock.ts';
@@ -52,6 +52,8 @@ export interface ReaderOptions {
   readonly group: number;
   readonly expiredPerEntryMax: number;
   readonly rebuild: boolean;
+  /** The reader only checks the snapshot. It keeps no record outside the catalog, so it cannot notice a repeated key. */
+  readonly isCheckOnly?: true;
 }
 
 export class SnapshotReader {
@@ -158,7 +160,7 @@ export class SnapshotReader {
         const hash = hashOfTable(database, head.settings);
         const table = new Table(this.#options.slab, hash, this.#options.leaseClock, database);
         table.setLevel(head.settings.featureLevel);
-        table.reserve(keys);
+        if (this.#keeps(table)) table.reserve(keys);
         this.tables.push(table);
       }
       this.sessions.useCount = head.useCount;
@@ -206,8 +208,17 @@ export class SnapshotReader {
     source.valueCrc = table.ahead.hasCrcOf(source.bytes, source.valueAt, valueEnd)
       ? table.ahead.crc >>> 0
       : crc32c(source.bytes, source.valueAt, valueEnd);
-    table.store(newRecord(slab, source));
+    this.#store(table, slab.cold.stubOf?.(table, source) || newRecord(slab, source));
     return true;
+  }
+
+  #keeps({ database }: Table): boolean {
+    return this.#options.isCheckOnly !== true || database === CATALOG;
+  }
+
+  #store(table: Table, address: number): void {
+    if (this.#keeps(table)) table.store(address);
+    else table.tally(address);
   }
 
   #addStub(table: Table): boolean {
@@ -218,7 +229,7 @@ export class SnapshotReader {
     this.#checkType(skeleton.at);
     if (slab.cold.admits(place.file)) {
       if (place.file !== LOST_FILE) this.valueFiles.add(place.file);
-      table.store(newStub(slab, source, place, skeleton));
+      this.#store(table, newStub(slab, source, place, skeleton));
     } else this.fault = 'LACKS_VALUES';
     return true;
   }

@@ -298,6 +298,14 @@ export class Table {
     this.#trackRecord(address);
   }
 
+  /** Like `store` of a new key, but frees the record. Only the totals and the digest of the table mean anything afterwards. */
+  tally(address: number): void {
+    this.keys++;
+    this.#changeDigest(address, 1);
+    this.#countRecord(address, 1);
+    this.slab.free(address);
+  }
+
   /** Call before changing the located record under the same key. */
   beginRewrite(): void {
     this.#untrackRecord(this.address);

@@ -12,7 +12,7 @@
 import type { Job } from '../budget/job.ts';
 import type { Arguments } from './arguments.ts';
 import type { Audit } from './audit.ts';
-import type { Collection } from './collection.ts';
+import { type Collection, type Span, spanOf } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';
@@ -20,7 +20,7 @@ import type { Steps } from './steps.ts';
 import type { RespWriter } from './writer.ts';
 
 /**
- * The bits of a row's `flags`. There are 31, of which 12 and 23 are free. A bit is for what many rows
+ * The bits of a row's `flags`. There are 31, of which 7, 12 and 23 are free. A bit is for what many rows
  * have, or what is asked of a whole request at once. Anything else is a column of `Traits`.
  */
 export const COMMAND = {
@@ -86,8 +86,6 @@ export const COMMAND = {
 
   // How the client's node treats it.
 
-  /** With one key and no options it is sent as a native operation, which is faster. */
-  NATIVE: 128,
   /** It lists all keys at once. That needs the right `keys`. Outside MULTI the node reads pages. */
   PAGED: 1 << 24,
   /** With DD it deletes the keys of a search index. Outside MULTI the node has that done in steps. */
@@ -102,7 +100,7 @@ export const COMMAND = {
   WHILE_SUBSCRIBED: 1 << 22,
 } as const;
 
-export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL, SHALLOW, SLOW, BLIND } = COMMAND;
+export const { READS, EXPANDS, SPANS_KEYS, LOCAL, SHALLOW, SLOW, BLIND } = COMMAND;
 // These include the flags that they depend on. A row that writes has one of the first three.
 export const CHANGES = COMMAND.WRITES;
 export const GROWS = COMMAND.WRITES | COMMAND.GROWS;
@@ -151,8 +149,6 @@ export interface Translation {
   readonly database: number;
   /** The database of the target of a RENAME or COPY step. Another one needs feature level 4. */
   targetDatabase: number;
-  /** The reply needs a transaction's rows, even for a single step. */
-  needsRows: boolean;
   /** Only in apply: the collection in the key that a word names, if it holds one. */
   collectionAt?(word: number): Collection | null;
   /** Only in apply: what DIGEST returns for the string that a word names. */
@@ -181,6 +177,17 @@ export type Translate = (call: Translation) => Reply;
  */
 // biome-ignore lint/suspicious/noConfusingVoidType: most commands return nothing.
 export type Run = (args: Arguments, keys: KeySpace, out: RespWriter) => void | Job;
+
+/** A command that is one step on the key in word 1, for which the store also has a native operation. */
+export interface Native {
+  /** The TX of the step. */
+  readonly operation: number;
+  /** The step's value, or the error that refuses the words. */
+  operandOf(args: Arguments): Span | Reply;
+  readonly reply: Reply;
+}
+
+export const NO_OPERAND = spanOf(new Uint8Array(0));
 
 export type Reach = (args: Arguments) => number;
 
@@ -214,6 +221,8 @@ const DEFAULT_TRAITS = {
   isFast: false,
   /** Redis' flags for its keys, if they follow neither from its row nor from access/key-flags.ts. */
   keyFlags: null as string | null,
+  /** Sent alone and with its fewest words, the command becomes a native operation, which is faster. */
+  native: null as Native | null,
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
   events: null as Events | null,
   /**

@@ -5,8 +5,6 @@ import { select } from './databases.ts';
 import type { StoreState } from './state.ts';
 import { NO_DEADLINE } from './table/record.ts';
 
-const NO_TAIL = new Uint8Array(0);
-
 /** Stores a record without a draft, so no limit can refuse it. Database 0 is selected afterwards. */
 export function writeCatalog(
   state: StoreState,
@@ -20,11 +18,9 @@ export function writeCatalog(
   write.key = name;
   write.keyAt = 0;
   write.keyBytes = name.length;
-  write.head = value;
-  write.headAt = 0;
-  write.headBytes = value.length;
-  write.tail = NO_TAIL;
-  write.tailBytes = 0;
+  write.value = value;
+  write.valueAt = 0;
+  write.valueBytes = value.length;
   write.deadline = NO_DEADLINE;
   write.revision = revision;
   write.isTyped = false;

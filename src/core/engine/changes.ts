@@ -8,7 +8,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
-import { crc32c, signedCrc32c } from '../../base/crc32c.ts';
+import { signedCrc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget/budget.ts';
 import { TYPE } from '../commands/collection.ts';
 import { DATABASES } from '../types.ts';
@@ -50,7 +50,7 @@ const REMOVED = { key: NO_KEY.key, keyAt: 0, keyBytes: 0 };
 export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
-  const valueBytes = write.headBytes + write.tailBytes;
+  const { valueBytes } = write;
   const units = recordUnits(write.keyBytes, valueBytes, write.deadline !== NO_DEADLINE);
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
@@ -88,8 +88,8 @@ function storeAt(state: StoreState, address: number): void {
 function canOverwriteInPlace({ table, slab, scratch }: StoreState, units: number): boolean {
   if (table.address === 0) return false;
   const bytes = slab.bytesAt(table.address);
-  const { key, head, tail } = scratch.write;
-  if (key === bytes || head === bytes || tail === bytes) return false;
+  const { key, value } = scratch.write;
+  if (key === bytes || value === bytes) return false;
   return unitsOfRecord(bytes, slab.offsetAt(table.address)) === units;
 }
 
@@ -98,25 +98,19 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
   const { record, write } = scratch;
   const bytes = slab.bytesAt(address);
   record.keyBytes = write.keyBytes;
-  record.valueBytes = write.headBytes + write.tailBytes;
+  record.valueBytes = write.valueBytes;
   record.revision = write.revision;
   record.deadline = write.deadline;
   record.isTyped = write.isTyped;
-  const headEnd = write.headAt + write.headBytes;
-  const isKnown = table.ahead.hasCrcOf(write.head, write.headAt, headEnd);
-  const crc = isKnown ? table.ahead.crc : signedCrc32c(write.head, write.headAt, headEnd);
+  const valueEnd = write.valueAt + write.valueBytes;
+  const isKnown = table.ahead.hasCrcOf(write.value, write.valueAt, valueEnd);
+  const crc = isKnown ? table.ahead.crc : signedCrc32c(write.value, write.valueAt, valueEnd);
   record.valueCrc = crc >>> 0;
-  if (write.tailBytes > 0) {
-    const tailEnd = write.tailAt + write.tailBytes;
-    record.valueCrc = crc32c(write.tail, write.tailAt, tailEnd, record.valueCrc);
-  }
   writeRecordHead(slab.blocks, address, record);
   if (record.keyAt !== keyAt) {
     copyBytes(bytes, record.keyAt, write.key, write.keyAt, write.keyBytes);
   }
-  copyBytes(bytes, record.valueAt, write.head, write.headAt, write.headBytes);
-  if (write.tailBytes === 0) return;
-  copyBytes(bytes, record.valueAt + write.headBytes, write.tail, write.tailAt, write.tailBytes);
+  copyBytes(bytes, record.valueAt, write.value, write.valueAt, write.valueBytes);
 }
 
 /**

@@ -143,17 +143,12 @@ export class History {
 
   put(database: number, written: Omit<RecordWrite, 'deadline'>): void {
     if (database >= DATABASES) return;
-    const { head, headAt, headBytes, tailBytes, isTyped } = written;
-    const hasValue = !isTyped && headBytes + tailBytes <= HISTORY_VALUE_BYTES_MAX;
-    const first = headOf(CHANGE.SET, isTyped ? head[headAt]! : TYPE.STRING, database);
-    const valueBytes = hasValue ? headBytes + tailBytes : NO_VALUE_BYTES;
-    const at = this.#add(first, written.revision, written, valueBytes);
-    if (!hasValue) return;
-    const { bytes } = this.#open;
-    const valueAt = at + HISTORY_HEAD_BYTES + written.keyBytes;
-    copyBytes(bytes, valueAt, head, headAt, headBytes);
-    if (tailBytes === 0) return;
-    copyBytes(bytes, valueAt + headBytes, written.tail, written.tailAt, tailBytes);
+    const { value, valueAt, valueBytes, isTyped } = written;
+    const hasValue = !isTyped && valueBytes <= HISTORY_VALUE_BYTES_MAX;
+    const first = headOf(CHANGE.SET, isTyped ? value[valueAt]! : TYPE.STRING, database);
+    const at = this.#add(first, written.revision, written, hasValue ? valueBytes : NO_VALUE_BYTES);
+    const to = at + HISTORY_HEAD_BYTES + written.keyBytes;
+    if (hasValue) copyBytes(this.#open.bytes, to, value, valueAt, valueBytes);
   }
 
   /** Like `put`, for a collection of this TYPE. */

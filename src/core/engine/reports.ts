@@ -1,7 +1,7 @@
 /** Tells those who listen about each change of a table: waiters, the history and subscribers. */
 import { CHANGE, type ChangedKey, EVICTION } from './change-lane.ts';
 import { endsWithFields } from './collections/typed-value.ts';
-import { DEL, EVICTED, EXPIRED, eventOfOperation, FIELDS_EXPIRED, NEW } from './key-events.ts';
+import { DEL, EVICTED, EXPIRED, FIELDS_EXPIRED, NEW, SET } from './key-events.ts';
 import type { Notifier } from './notifier.ts';
 import type { StoreState } from './state.ts';
 import { HEAD_ONLY, newRecordView, readRecord } from './table/record.ts';
@@ -30,9 +30,9 @@ export function reportCells({ changes, history }: StoreState, key: DraftKey): vo
   history?.putTyped(key.type, key.revision, key.database, key);
 }
 
-function notifyWrite({ table, scratch: { write, command } }: StoreState, notifier: Notifier): void {
+function notifyWrite({ table, scratch: { write } }: StoreState, notifier: Notifier): void {
   if (table.address === 0) notifier.notify(NEW, table.database, write);
-  notifier.notify(eventOfOperation(command.operation), table.database, write);
+  notifier.notify(SET, table.database, write);
 }
 
 /** A key is about to go with its lease. The draft that ended the lease has not named it. */

@@ -97,15 +97,15 @@ export class RequestLane {
     this.#commandsView = new DataView(commands.buffer);
   }
 
-  /** Adds a row for a complete, valid frame. */
-  push(connection: number, frame: Frame): void {
+  /** Adds a row for a complete, valid frame. The value of a plain command may lie in other bytes than its key. */
+  push(connection: number, frame: Frame, valueSource = frame.source): void {
     const row = commandRow(frame.command)!;
     const index = this.#newRow(connection, frame);
     this.operation[index] = row.operation;
     if (row.operation === 0) this.#appendPayload(index, frame);
     else if ((row.fields & FIELD.EXPECTED) !== 0 || (frame.flags & FLAG.SESSION) !== 0) {
       this.#appendCommand(index, frame);
-    } else this.#appendPlain(index, frame);
+    } else this.#appendPlain(index, frame, valueSource);
   }
 
   /** Adds a row for a CALL or READ_CALL of these words, as `lone` encodes them. It may have an author. */
@@ -195,7 +195,7 @@ export class RequestLane {
   }
 
   /** The fast path of #appendCommand, for a command with only a key and a value. */
-  #appendPlain(index: number, frame: Frame): void {
+  #appendPlain(index: number, frame: Frame, valueSource: Uint8Array): void {
     const { source, keyAt, keyBytes, valueAt, valueBytes } = frame;
     const size = commandSize(0, keyBytes, valueBytes);
     const at = this.#reserve(size);
@@ -204,7 +204,8 @@ export class RequestLane {
     const to = writePlainCommandHead(this.#commandsView, at, operation, keyBytes, valueBytes);
     commands[at + DATABASE_AT] = frame.database;
     this.#copier.copy(commands, to, source, keyAt, keyBytes);
-    if (valueBytes > 0) this.#copier.copy(commands, to + keyBytes, source, valueAt, valueBytes);
+    if (valueBytes > 0)
+      this.#copier.copy(commands, to + keyBytes, valueSource, valueAt, valueBytes);
     this.bytes[index] = size;
   }
 

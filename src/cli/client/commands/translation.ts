@@ -4,7 +4,7 @@ import type { Arguments } from '../../../core/commands/arguments.ts';
 import type { Reply } from '../../../core/commands/replies.ts';
 import { Rows } from '../../../core/commands/result-reader.ts';
 import type { Translate } from '../../../core/commands/row.ts';
-import { Payload } from '../../../core/commands/steps.ts';
+import { Steps } from '../../../core/commands/steps.ts';
 import { RespWriter } from '../../../core/commands/writer.ts';
 import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../../core/transaction.ts';
 import { TxReader } from '../../../core/transaction-reader.ts';
@@ -13,17 +13,17 @@ import type { Condition, PutExpiry, Step } from '../connect.ts';
 
 /** Throws BadArguments with the row's error. */
 export function translateToSteps(translate: Translate, args: Arguments): Step[] {
-  const payload = new Payload();
+  const payload = new Steps();
+  payload.begin(args.source);
   // The client draws the number of RANDOMKEY itself, and adds the database.
-  const place = { database: 0, databases: 1, targetDatabase: 0, needsRows: true, random: () => 0 };
+  const place = { database: 0, databases: 1, targetDatabase: 0, random: () => 0 };
   const reply = translate({ args, payload, ...place });
   if (payload.count === 0) throw badArguments(reply);
-  payload.finish(0);
   const reader = new TxReader();
-  reader.begin(payload.bytes, 0, payload.used);
-  const steps: Step[] = [];
-  while (reader.next()) steps.push(stepOf(reader));
-  return steps;
+  return Array.from({ length: payload.count }, () => {
+    payload.next(reader);
+    return stepOf(reader);
+  });
 }
 
 /** `error` is an error reply. */
@@ -37,7 +37,7 @@ export function badArguments(error: Reply): BadArguments {
 function stepOf(reader: TxReader): Step {
   const { bytes, keyAt, valueAt, number, second } = reader;
   const key = bytes.subarray(keyAt, keyAt + reader.keyBytes);
-  const value = bytes.subarray(valueAt, valueAt + reader.valueBytes);
+  const value = reader.valueSource.subarray(valueAt, valueAt + reader.valueBytes);
   const has = (flag: number): boolean => (reader.flags & flag) !== 0;
   switch (reader.operation) {
     case TX.CHECK:

@@ -12,6 +12,7 @@
  *   lone.ts       a command on one key           the loops over conditions, commands and changed keys
  *   held-key.ts   the next command on that key   finding the key again, and hashing its record each time
  *   timed-set.ts  SET with a time to live        its steps and the draft
+ *   increment.ts  a native INCREMENT             the same; commands.ts calls it
  *   mget.ts       MGET in a batch of reads       the same; reads.ts calls it while it prefetches keys
  *
  * 1. A shortcut gives the general way's reply and state, so logs and replicas cannot tell which ran.
@@ -19,8 +20,8 @@
  * 2. In an unusual case, a shortcut leaves the request to the general way.
  * 3. A shortcut stays only while it saves at least a tenth of the CPU of its own load.
  *
- * Native operations (commands.ts) and steps (transactions/run.ts) are not shortcuts in this sense.
- * They are formats that logs contain and clients send, so every version must apply them.
+ * Native operations (native-writes.ts) and steps (transactions/run.ts) are formats that logs contain and
+ * clients send, so every version must apply them. A shortcut never decides an error.
  */
 import type { CommandView } from '../../command.ts';
 import { CARRIES_RIGHTS, COMMAND, type Command, ONE_KEY } from '../../commands/row.ts';
@@ -32,9 +33,9 @@ import { claimKey, releaseKey } from './held-key.ts';
 import { runOnOneKey } from './lone.ts';
 import { tryTimedSet } from './timed-set.ts';
 
-/** These commands are admitted by rules of their own. */
+/** A fenced store may still admit commands with these flags, so only the general way judges them. */
 const SPECIAL = COMMAND.CATALOG | COMMAND.RESTORES;
-/** These may do more than read or change their key. */
+/** Commands with these flags may do more than read or change their one key. */
 const WIDE = COMMAND.SPANS_KEYS | COMMAND.MOVES | CARRIES_RIGHTS | COMMAND.PUBLISHES;
 
 /** Starts the COMMANDS or READ_COMMANDS that `view` describes. Unless it pauses, its result is pushed. */

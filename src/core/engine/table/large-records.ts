@@ -83,7 +83,7 @@ interface Editing {
 
 /**
  * Turns the large record at `address` into the one that `scratch.write` describes, and returns its
- * new address. `write.head` stands for the record's value with `edits`, so only its length is read.
+ * new address. `write.value` stands for the record's value with `edits`, so only its length is read.
  * It is not shorter than that value. No digest or expiry heap may include the record meanwhile.
  */
 export function editRecord(state: Editing, address: number, edits: ValueEdits | null): number {
@@ -95,12 +95,11 @@ export function editRecord(state: Editing, address: number, edits: ValueEdits | 
     slab.free(address);
     return editRecord(state, hot, edits);
   }
-  const valueBytes = write.headBytes + write.tailBytes;
+  const { valueBytes } = write;
   const moved = makeRoom(state, address, valueBytes);
   const { bytes, valueAt, valueBytes: oldBytes } = record;
-  bytes.fill(0, valueAt + oldBytes, valueAt + write.headBytes);
-  if (edits !== null) applyEdits(state, edits, write.headBytes);
-  copyBytes(bytes, valueAt + write.headBytes, write.tail, write.tailAt, write.tailBytes);
+  bytes.fill(0, valueAt + oldBytes, valueAt + valueBytes);
+  if (edits !== null) applyEdits(state, edits, valueBytes);
   record.valueCrc = crc32c(bytes, valueAt + oldBytes, valueAt + valueBytes, record.valueCrc);
   record.valueBytes = valueBytes;
   record.keyBytes = write.keyBytes;

@@ -251,17 +251,14 @@ export function recordKeyAt(bytes: Uint8Array, at: number): number {
   return at + ((bytes[at + 3]! & HAS_DEADLINE) === 0 ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES);
 }
 
-/** A record to be written: the value is `head` followed by `tail`. */
+/** A record to be written. Its key and its value are ranges of other bytes. */
 export interface RecordWrite {
   key: Uint8Array;
   keyAt: number;
   keyBytes: number;
-  head: Uint8Array;
-  headAt: number;
-  headBytes: number;
-  tail: Uint8Array;
-  tailAt: number;
-  tailBytes: number;
+  value: Uint8Array;
+  valueAt: number;
+  valueBytes: number;
   deadline: number;
   revision: number;
   isTyped: boolean;

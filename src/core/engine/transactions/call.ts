@@ -17,6 +17,7 @@ import type { KeyEvent } from '../../commands/events.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import type { Run, Translation } from '../../commands/row.ts';
+import { Steps } from '../../commands/steps.ts';
 import type { WholeGroup } from '../../commands/whole-group.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { TX_RESULT_BYTES_MAX } from '../../transaction.ts';
@@ -28,10 +29,9 @@ import type { Draft } from './draft.ts';
 import { DraftGroup } from './draft-group.ts';
 import type { DraftKey } from './draft-key.ts';
 import { DraftMessages } from './draft-messages.ts';
-import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
+import { beginEdit, copyValue, lengthOf, rangeOf, writeAt } from './draft-values.ts';
 import { spareBytes } from './margin.ts';
 import type { ReadKeys } from './read-keys.ts';
-import { WordSteps } from './word-steps.ts';
 
 const NONE = new Uint8Array(0);
 /** Enough for a dense HyperLogLog. */
@@ -62,15 +62,14 @@ export class StoreCall implements Translation, KeySpace {
   level = 0;
   /** Null: the request does not ask what its scripts read. */
   readKeys: ReadKeys | null = null;
-  /** The first request sets it. */
+  /** The store that the call belongs to. It is null until the first request. */
   store: StoreState | null = null;
   readonly group: WholeGroup;
-  readonly payload = new WordSteps();
+  readonly payload = new Steps();
   readonly rows = new Rows();
   readonly out = new RespWriter();
   readonly messages = new DraftMessages();
   targetDatabase = 0;
-  needsRows = false;
   wantedType: number | null = null;
   /** Counts reads, to seed their randomness. It is not replicated. */
   reads = 0;
@@ -79,7 +78,7 @@ export class StoreCall implements Translation, KeySpace {
   #random = 0;
   /** A sequence of its own for `below`, so that a script's seed does not shift it. */
   #choice = 0;
-  /** That of `sample`. */
+  /** The state of the random numbers that `sample` draws. */
   #sample = 0;
   /** Where the running command replies, from which mark on, and up to which that is counted. */
   #reply = this.out;
@@ -316,10 +315,7 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   range(key: StringKey, from: number, to: number): Uint8Array {
-    const draftKey = key as DraftKey;
-    if (!draftKey.isUnread) return readRange(draftKey, from, to);
-    const part = this.#draft.borrowed.rangeOrAdd(this.state.slab, draftKey, from, to);
-    return part ?? readRange(draftKey, from, to);
+    return rangeOf(this.#draft, key as DraftKey, from, to);
   }
 
   byteAt(key: StringKey, offset: number): number {

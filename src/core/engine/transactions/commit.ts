@@ -27,8 +27,6 @@ import type { DraftKey } from './draft-key.ts';
 import { copyValue } from './draft-values.ts';
 import { spareBytes } from './margin.ts';
 
-const NONE = new Uint8Array(0);
-
 const DISK_MARGIN_BYTES = 64 * 1024;
 
 /** Whether a disk that is short of space refuses the request. */
@@ -186,11 +184,9 @@ export function describeWrite(state: StoreState, key: DraftKey): void {
   write.key = key.key;
   write.keyAt = key.keyAt;
   write.keyBytes = key.keyBytes;
-  write.head = key.value;
-  write.headAt = key.valueAt;
-  write.headBytes = key.valueBytes;
-  write.tail = NONE;
-  write.tailBytes = 0;
+  write.value = key.value;
+  write.valueAt = key.valueAt;
+  write.valueBytes = key.valueBytes;
   write.deadline = key.type === TYPE.LEASE ? key.deadline - state.leaseClock.lagMs : key.deadline;
   const { collection } = key;
   if (collection !== null && collection.expiring !== null) {

@@ -19,6 +19,12 @@ export function readRange(key: DraftKey, from: number, to: number): Uint8Array {
   return key.edits?.read(from, end) ?? key.value.subarray(key.valueAt + from, key.valueAt + end);
 }
 
+/** Like `readRange`, also for a cold value that was not read yet. It may fetch only that part. */
+export function rangeOf(draft: Draft, key: DraftKey, from: number, to: number): Uint8Array {
+  const part = key.isUnread ? draft.borrowed.rangeOrAdd(draft.store.slab, key, from, to) : null;
+  return part ?? readRange(key, from, to);
+}
+
 /** Gives the key its own copy of its value, with all edits. */
 export function copyValue({ budget, packed }: Draft, key: DraftKey): void {
   const { edits, value, valueAt, valueBytes } = key;

@@ -7,6 +7,7 @@ import { STATUS } from '../../types.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
+import { rangeOf } from './draft-values.ts';
 import type { TxRows } from './rows.ts';
 
 export function readKey(context: TxContext, key: DraftKey): void {
@@ -22,7 +23,8 @@ export function readKey(context: TxContext, key: DraftKey): void {
   switch (command.operation) {
     case TX.GET:
       rows.push(STATUS.VALUE, revision);
-      appendRange(rows, key, 0, key.valueBytes);
+      if (key.edits === null) rows.append(key.value, key.valueAt, key.valueBytes);
+      else rows.append(key.edits.read(0, key.valueBytes), 0, key.valueBytes);
       break;
     case TX.LENGTH:
       rows.pushNumber(revision, key.valueBytes);
@@ -59,13 +61,6 @@ function getRange({ command, rows, draft }: TxContext, key: DraftKey): void {
   const from = Math.max(0, first < 0 ? valueBytes + first : first);
   const through = Math.min(valueBytes - 1, Math.max(0, last < 0 ? valueBytes + last : last));
   if (from > through) return;
-  const { borrowed } = draft;
-  const part = key.isUnread ? borrowed.rangeOrAdd(draft.store.slab, key, from, through + 1) : null;
-  if (part === null) appendRange(rows, key, from, through - from + 1);
-  else rows.append(part, 0, part.length);
-}
-
-function appendRange(rows: TxRows, key: DraftKey, from: number, count: number): void {
-  if (key.edits === null) rows.append(key.value, key.valueAt + from, count);
-  else rows.append(key.edits.read(from, from + count), 0, count);
+  const part = rangeOf(draft, key, from, through + 1);
+  rows.append(part, 0, part.length);
 }

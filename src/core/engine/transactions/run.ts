@@ -19,6 +19,7 @@ import { hasCapability } from '../databases.ts';
 import { noteRefused } from '../quota/refusals.ts';
 import type { StoreState } from '../state.ts';
 import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
+import { prefetchKeys } from '../table/prefetch.ts';
 import { hasRevision, reportedRevision } from './absence.ts';
 import type { StoreCall } from './call.ts';
 import { commit, endDraft, judgeRoom, needsDiskSpace, readDeadlines } from './commit.ts';
@@ -49,8 +50,7 @@ export function runTransaction(
   { operation, valueAt, valueBytes }: CommandView,
   lane: ResultLane,
 ): void {
-  const context = state.scratch.transaction;
-  const { command, draft, progress } = context;
+  const { command, progress } = state.scratch.transaction;
   const end = valueAt + valueBytes;
   const fault = command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION);
   if (fault !== null || (command.hasRequired && !hasCapability(state, SINCE.requiredWrites))) {
@@ -59,17 +59,24 @@ export function runTransaction(
     return;
   }
   command.begin(bytes, valueAt, end);
+  beginTransaction(state, operation === OPERATION.TRANSACTION);
+  progress.stepsLeft = command.commands;
+  continueTransaction(state, lane);
+}
+
+/** Begins the draft for steps that do not come from words. `isLogged` is false for a read. */
+export function beginTransaction(state: StoreState, isLogged: boolean): void {
+  const context = state.scratch.transaction;
+  const { draft, progress } = context;
   draft.begin(state);
   state.pages.requestPages = 0;
   context.hasDatabases = hasCapability(state, SINCE.databases);
-  context.isLogged = operation === OPERATION.TRANSACTION;
+  context.isLogged = isLogged;
   context.call.targetDatabase = draft.database;
   context.call.wantedType = null;
   progress.begin(false);
-  progress.isRead = !context.isLogged;
+  progress.isRead = !isLogged;
   draft.isUsing = true;
-  progress.stepsLeft = command.commands;
-  continueTransaction(state, lane);
 }
 
 export function continueTransaction(state: StoreState, lane: ResultLane): void {
@@ -191,7 +198,8 @@ function nextStep({ command, call, draft, progress }: TxContext): void {
   const isMany = progress.stepsLeft >= PREFETCHED_STEPS_MIN && !progress.isRead;
   // Only the look-ahead of database 0 is reset when the entry pauses or ends.
   if (isMany && payload.taken % LOOK_AHEAD_KEYS === 0 && draft.database === 0 && !call.isInScript) {
-    payload.prefetch(draft.table);
+    const words = payload.lookAhead(draft.table.ahead);
+    if (words !== null) prefetchKeys(draft.table, words, true);
   }
   payload.next(command);
 }
@@ -258,7 +266,8 @@ function runOnGroup(context: TxContext): boolean {
 const namesAllDatabases = ({ bytes, keyAt, keyBytes }: TxReader): boolean =>
   equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), ALL_DATABASES);
 
-function holds({ command, draft }: TxContext, key: DraftKey): boolean {
+/** Whether the condition of the running step holds for its key. */
+export function holds({ command, draft }: TxContext, key: DraftKey): boolean {
   switch (command.condition) {
     case CONDITION.ABSENT:
       return !key.exists;

@@ -70,7 +70,7 @@ function flipExhausted(state: StoreState): void {
   if (state.table.locate(EXHAUSTED_RECORD, 0, EXHAUSTED_RECORD.length)) removeRecord(state);
   else {
     const name = { key: EXHAUSTED_RECORD, keyAt: 0, keyBytes: EXHAUSTED_RECORD.length };
-    const value = { head: EXHAUSTED_RECORD, headAt: 0, headBytes: 0, tailBytes: 0, isTyped: false };
+    const value = { value: EXHAUSTED_RECORD, valueAt: 0, valueBytes: 0, isTyped: false };
     Object.assign(write, name, value, { deadline: NO_DEADLINE, revision });
     storeRecord(state);
   }

@@ -27,8 +27,8 @@ import {
   FREES,
   GROWS,
   type KeyWords,
-  NATIVE,
   NO_KEY,
+  NO_OPERAND,
   NO_USE,
   ONE_KEY,
   READS,
@@ -61,12 +61,12 @@ const RENAMED_IF_NEW: Reply = (out, rows) => {
 };
 
 const rename: Translate = ({ args, payload }) => {
-  payload.add(TX.RENAME, args, 1).target(args, 2);
+  payload.add(TX.RENAME, args, 1).value(args, 2);
   return RENAMED;
 };
 
 const renamenx: Translate = ({ args, payload }) => {
-  payload.add(TX.RENAME, args, 1).target(args, 2).flags(TX_FLAG.IF_NEW);
+  payload.add(TX.RENAME, args, 1).value(args, 2).flags(TX_FLAG.IF_NEW);
   return RENAMED_IF_NEW;
 };
 
@@ -77,7 +77,7 @@ const move: Translate = (call) => {
   if (typeof database !== 'number') return database;
   if (database === call.database) return SAME_OBJECT;
   call.targetDatabase = database;
-  call.payload.add(TX.RENAME, call.args, 1).target(call.args, 1).flags(TX_FLAG.IF_NEW);
+  call.payload.add(TX.RENAME, call.args, 1).value(call.args, 1).flags(TX_FLAG.IF_NEW);
   return COUNT;
 };
 
@@ -95,7 +95,7 @@ const copy: Translate = (call) => {
   }
   if (target === call.database && equalBytes(args.view(1), args.view(2))) return SAME_OBJECT;
   if (target !== call.database) call.targetDatabase = target;
-  payload.add(TX.COPY, args, 1).target(args, 2).flags(flags);
+  payload.add(TX.COPY, args, 1).value(args, 2).flags(flags);
   return COUNT;
 };
 
@@ -106,7 +106,7 @@ const flush =
   (key?: Uint8Array): Translate =>
   ({ args, payload }) => {
     if (!hasFlushSyntax(args, 1)) return SYNTAX_ERROR;
-    payload.addWithKey(TX.FLUSH, key).hasFlush = true;
+    payload.addWithKey(TX.FLUSH, key);
     return OK;
   };
 
@@ -152,12 +152,15 @@ const usage: Translate = (call) => {
   return either((out, rows) => out.integer(keyBytes + rows.number() + KEY_OVERHEAD_BYTES), NULL);
 };
 
+const native = { operation: TX.DELETE, operandOf: () => NO_OPERAND, reply: COUNT };
+const DELETES = { native, split: 'by-key', merge: 'sum', effect: 'deletes' } as const;
+
 // biome-ignore format: a table
 export const KEY_COMMANDS = translated('generic', SINCE.transactions, [
-  ['DEL key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
-    'Deletes keys', { split: 'by-key', merge: 'sum', effect: 'deletes' }],
-  ['UNLINK key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
-    'The same as DEL', { split: 'by-key', merge: 'sum', effect: 'deletes' }],
+  ['DEL key [key ...]', -2, FREES | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
+    'Deletes keys', DELETES],
+  ['UNLINK key [key ...]', -2, FREES | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
+    'The same as DEL', DELETES],
   ['EXISTS key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
     'Counts how many of the given keys exist', { ...NO_USE, split: 'by-key', merge: 'sum' }],
   ['TOUCH key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),

@@ -1,7 +1,9 @@
 /** The commands that read values, change parts of them, count, or delete by value. */
 
-import { asciiBytes, formatI64, I64_MIN } from '../../../base/text.ts';
+import { formatI64, I64_MIN } from '../../../base/text.ts';
 import { SINCE } from '../../capabilities.ts';
+import { spanOfText } from '../../commands/arguments.ts';
+import { spanOf } from '../../commands/collection.ts';
 import { failureText, statusCode } from '../../commands/failures.ts';
 import {
   COUNT,
@@ -19,7 +21,8 @@ import {
   FREES,
   GROWS,
   holdsCollection,
-  NATIVE,
+  type Native,
+  NO_OPERAND,
   ONE_KEY,
   READS,
   SHALLOW,
@@ -35,18 +38,39 @@ import { CONDITIONS } from './whole-values.ts';
 export const forEachKey =
   (operation: number, reply: Reply): Translate =>
   ({ args, payload }) => {
-    payload.expect(args);
     for (let word = 1; word < args.count; word++) payload.add(operation, args, word);
     return reply;
   };
 
-/** A command with a key and a value. */
-const withValue =
-  (operation: number, reply: Reply): Translate =>
+/** Makes the step that a command's native operation stands for, for MULTI and scripts. */
+const asStep =
+  ({ operation, operandOf, reply }: Native): Translate =>
   ({ args, payload }) => {
-    payload.add(operation, args, 1).value(args, 2);
+    const operand = operandOf(args);
+    if (typeof operand === 'function') return operand;
+    payload.add(operation, args, 1).valueSpan(operand);
     return reply;
   };
+
+const GET: Native = { operation: TX.GET, operandOf: () => NO_OPERAND, reply: VALUE };
+const APPEND: Native = { operation: TX.APPEND, operandOf: (args) => args.span(2), reply: NUMBER };
+
+const adding = (operandOf: Native['operandOf']): Native => ({
+  operation: TX.INCREMENT,
+  operandOf,
+  reply: NUMBER,
+});
+
+const ONE = spanOfText('1');
+const MINUS_ONE = spanOfText('-1');
+const INCR = adding(() => ONE);
+const DECR = adding(() => MINUS_ONE);
+const INCRBY = adding((args) => (args.integer(2) === null ? NOT_AN_INTEGER : args.span(2)));
+const DECRBY = adding((args) => {
+  const amount = args.bigint(2);
+  if (amount === null) return NOT_AN_INTEGER;
+  return amount === I64_MIN ? error('ERR decrement would overflow') : spanOf(formatI64(-amount));
+});
 
 const VALUES: Reply = (out, rows) => {
   const { at } = rows;
@@ -58,13 +82,6 @@ const VALUES: Reply = (out, rows) => {
     if (rows.next() === STATUS.VALUE) out.bulk(rows.source, rows.valueAt, rows.valueBytes);
     else out.null();
   }
-};
-
-const readEach = forEachKey(TX.GET, VALUES);
-
-const mget: Translate = (call) => {
-  call.needsRows = true;
-  return readEach(call);
 };
 
 const getdel: Translate = (call) => {
@@ -95,33 +112,16 @@ const setrange: Translate = ({ args, payload }) => {
   return NUMBER;
 };
 
-function step(amount: string): Translate {
-  const bytes = asciiBytes(amount);
-  return ({ args, payload }) => {
-    payload.add(TX.INCREMENT, args, 1).valueBytes(bytes);
-    return NUMBER;
-  };
-}
-
-const incrby: Translate = ({ args, payload }) => {
-  if (args.integer(2) === null) return NOT_AN_INTEGER;
-  payload.add(TX.INCREMENT, args, 1).value(args, 2);
-  return NUMBER;
-};
-
-const decrby: Translate = ({ args, payload }) => {
-  const amount = args.bigint(2);
-  if (amount === null) return NOT_AN_INTEGER;
-  if (amount === I64_MIN) return error('ERR decrement would overflow');
-  payload.add(TX.INCREMENT, args, 1).valueBytes(formatI64(-amount));
-  return NUMBER;
-};
-
 const FLOAT: Reply = (out, rows) => {
   const status = rows.next();
   if (status === STATUS.VALUE) out.bulk(rows.source, rows.valueAt, rows.valueBytes);
   else if (status === STATUS.OUT_OF_RANGE) out.error('ERR increment would produce NaN or Infinity');
   else out.error(failureText(statusCode(status)));
+};
+
+const incrbyfloat: Translate = ({ args, payload }) => {
+  payload.add(TX.INCREMENT_FLOAT, args, 1).value(args, 2);
+  return FLOAT;
 };
 
 const delifeq: Translate = (call) => {
@@ -155,8 +155,8 @@ const delex: Translate = (call) => {
 
 // biome-ignore format: a table
 export const STRING_COMMANDS = translated('string', SINCE.transactions, [
-  ['GET key', 2, READS | NATIVE, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value"],
-  ['MGET key [key ...]', -2, READS, ALL_KEYS, mget,
+  ['GET key', 2, READS, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value", { native: GET }],
+  ['MGET key [key ...]', -2, READS, ALL_KEYS, forEachKey(TX.GET, VALUES),
     'Returns several values at once', { split: 'by-key', merge: 'in-key-order' }],
   ['GETDEL key', 2, FREES, ONE_KEY, getdel, 'Returns a value and deletes its key'],
   ['STRLEN key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, NUMBER), 'Returns the length of a value'],
@@ -164,13 +164,12 @@ export const STRING_COMMANDS = translated('string', SINCE.transactions, [
   ['SUBSTR key start end', 4, READS, ONE_KEY, getrange, 'The same as GETRANGE', { readsRange: true }],
   ['SETRANGE key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setrange,
     'Overwrites a part of a value', { reach: (args) => (args.integer(2) ?? 0) + args.bytes[3]! }],
-  ['APPEND key value', 3, GROWS | NATIVE | SHALLOW, ONE_KEY, withValue(TX.APPEND, NUMBER),
-    "Appends to a key's string"],
-  ['INCR key', 2, GROWS | NATIVE, ONE_KEY, step('1'), "Adds 1 to a key's integer"],
-  ['DECR key', 2, GROWS | NATIVE, ONE_KEY, step('-1'), "Subtracts 1 from a key's integer"],
-  ['INCRBY key increment', 3, GROWS | NATIVE, ONE_KEY, incrby, "Adds an amount to a key's integer"],
-  ['DECRBY key decrement', 3, GROWS | NATIVE, ONE_KEY, decrby, "Subtracts an amount from a key's integer"],
-  ['INCRBYFLOAT key increment', 3, GROWS, ONE_KEY, withValue(TX.INCREMENT_FLOAT, FLOAT),
+  ['APPEND key value', 3, GROWS | SHALLOW, ONE_KEY, asStep(APPEND), "Appends to a key's string", { native: APPEND }],
+  ['INCR key', 2, GROWS, ONE_KEY, asStep(INCR), "Adds 1 to a key's integer", { native: INCR }],
+  ['DECR key', 2, GROWS, ONE_KEY, asStep(DECR), "Subtracts 1 from a key's integer", { native: DECR }],
+  ['INCRBY key increment', 3, GROWS, ONE_KEY, asStep(INCRBY), "Adds an amount to a key's integer", { native: INCRBY }],
+  ['DECRBY key decrement', 3, GROWS, ONE_KEY, asStep(DECRBY), "Subtracts an amount from a key's integer", { native: DECRBY }],
+  ['INCRBYFLOAT key increment', 3, GROWS, ONE_KEY, incrbyfloat,
     "Adds a floating-point amount to a key's number"],
   ['DELIFEQ key value', 3, FREES, ONE_KEY, delifeq, 'Deletes a key if it has a given value'],
   ['DELEX key [IFEQ expected | IFNE expected | IFDEQ digest | IFDNE digest]', -2, FREES, ONE_KEY, delex,

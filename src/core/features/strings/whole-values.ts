@@ -19,7 +19,7 @@ import {
   FREES,
   GROWS,
   holdsCollection,
-  NATIVE,
+  type Native,
   ONE_KEY,
   PAIRS,
   type Translate,
@@ -96,6 +96,7 @@ function readPositiveTime(args: Arguments, word: number, unit: TimeUnit): number
   return typeof ms === 'number' && ms <= 0 ? invalidTime(args) : ms;
 }
 
+const PLAIN_SET: Native = { operation: TX.SET, operandOf: (args) => args.span(2), reply: OK };
 const OK_IF_SET = either(OK, NULL);
 
 const set: Translate = (call) => {
@@ -161,7 +162,6 @@ const getex: Translate = (call) => {
 
 const mset: Translate = ({ args, payload }) => {
   if (args.count % 2 === 0) return wrongArity('mset');
-  payload.expect(args);
   for (let word = 1; word < args.count; word += 2) {
     payload.add(TX.SET, args, word).value(args, word + 1);
   }
@@ -194,7 +194,6 @@ const msetex: Translate = ({ args, payload }) => {
   const unit = unitOf(options);
   const ms = unit === null ? 0 : readPositiveTime(args, options.timeWord, unit);
   if (typeof ms !== 'number') return ms;
-  payload.expect(args);
   for (let word = 2, later = 2 * count - 1; condition !== null && word < end; word += 2, later--) {
     payload.add(TX.CHECK, args, word).condition(CONDITIONS[condition]).number(later);
   }
@@ -207,9 +206,9 @@ const msetex: Translate = ({ args, payload }) => {
 
 // biome-ignore format: a table
 export const SET_COMMANDS = translated('string', SINCE.transactions, [
-  ['SET key value [NX | XX | IFEQ expected | IFNE expected | IFDEQ digest | IFDNE digest] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE | BLIND, ONE_KEY, set,
+  ['SET key value [NX | XX | IFEQ expected | IFNE expected | IFDEQ digest | IFDNE digest] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | BLIND, ONE_KEY, set,
     'Sets a value, with an optional condition and expiry',
-    { readingOptions: [...READING_OPTIONS, ...DIGEST_OPTIONS], beforeRedis8: { readingOptions: READING_OPTIONS }, replaces: 'values' }],
+    { readingOptions: [...READING_OPTIONS, ...DIGEST_OPTIONS], beforeRedis8: { readingOptions: READING_OPTIONS }, replaces: 'values', native: PLAIN_SET }],
   ['SETNX key value', 3, GROWS, ONE_KEY, setnx, 'Sets a value if the key is missing', { replaces: 'values' }],
   ['SETEX key seconds value', 4, GROWS | BLIND, ONE_KEY, setex(UNITS.EX),
     'Sets a value with a time to live in seconds', { replaces: 'timed-value' }],

@@ -4,19 +4,26 @@
  * 1. Every command gets exactly one row, so replies keep their order. A row without an operation
  *    is answered by the node.
  * 2. A command on keys is sent as its words.
- * 3. A single GET, SET, DEL, INCR or APPEND becomes a native operation instead.
- * 4. Plain GET and SET skip the table. Most other commands on keys go straight into their row.
+ * 3. A command with the trait `native`, such as DEL or INCR, becomes a native operation instead.
+ * 4. Plain GET and SET skip the table of commands. Most other commands on keys go straight into their row.
  */
 
 import { ACCESS } from '../../access/rights.ts';
 import { storeCommand, storeCommandNamed } from '../../apply/table.ts';
-import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
+import type { Span } from '../../commands/collection.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { hasLongKey, takesStoredLongKeys } from '../../commands/long-keys.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
-import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
-import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
+import {
+  CARRIES_AUTHOR,
+  CARRIES_RIGHTS,
+  COMMAND,
+  hasFlag,
+  lastKey,
+  NO_OPERAND,
+} from '../../commands/row.ts';
+import { TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { MAY_HOLD, type ProtocolOut, type RequestLane, signLast } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
@@ -36,11 +43,9 @@ import { waitOf } from './waits.ts';
 
 /** A local command with longer words blocks, because its reply may keep a copy of them. */
 const LOCAL_BYTES_MAX = 1024;
-/** The name, a key and a value. */
-const NATIVE_WORDS_MAX = 3;
 const STEPS_MAX = Math.floor(TX_BYTES_MAX / TX_COMMAND_BYTES);
 
-/** Such words hold neither too long a key nor too many. */
+/** A command of at most this many bytes has neither too long a key nor too many keys. */
 const PLAIN_BYTES_MAX = KEY_BYTES_MAX;
 const NOT_PLAIN =
   COMMAND.BLOCKS |
@@ -56,6 +61,15 @@ const GET = storeCommandNamed('get');
 const SET = storeCommandNamed('set');
 const PLAIN_GET: Shown = { name: 'get', flags: 0 };
 const PLAIN_SET: Shown = { name: 'set', flags: 0 };
+
+/** For each TX that has a native operation: the request that carries it. */
+const NATIVE_REQUESTS: Readonly<Record<number, number>> = {
+  [TX.GET]: REQUEST.GET,
+  [TX.SET]: REQUEST.PUT,
+  [TX.DELETE]: REQUEST.DEL,
+  [TX.INCREMENT]: REQUEST.INCREMENT,
+  [TX.APPEND]: REQUEST.APPEND,
+};
 
 const NONE = new Uint8Array(0);
 
@@ -79,7 +93,7 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
   return runCommand(state, out);
 }
 
-/** The same for the words in `out.call`, also after they have waited for a password or a pause. */
+/** Dispatches the words in `out.call` with all checks, also after they have waited for a password or a pause. */
 export function runCommand(state: RespState, out: ProtocolOut): boolean {
   const { call } = out;
   call.begin(state);
@@ -146,7 +160,7 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
   return reply;
 }
 
-/** The command does not run, and neither does its transaction. */
+/** Refuses the command, so that the EXEC of its transaction fails too. */
 function reject({ args, activity, server }: Call, state: RespState, reply: Reply): Reply {
   state.lastCommand = activity.counts.numberOf(nameOf(args, server.offeredLevel()));
   state.tag = state.lastCommand | TAG.REJECTED;
@@ -163,23 +177,21 @@ function onCatalog(call: Call, state: RespState, command: AnyCommand): Reply {
   return REPLIES;
 }
 
-/** Rules 2 and 3. */
+/** Makes the request for a command on keys: its words, or its native operation. */
 function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   if (hasFlag(command, COMMAND.PAGED)) return startListing(call, state);
-  const { args, payload } = call;
+  const { args } = call;
   if (args.count > STEPS_MAX && hasTooManyKeys(command, args))
     return refusal('TRANSACTION_TOO_LARGE');
   const deletesKeys = hasFlag(command, COMMAND.DROPS) && args.count === 3 && args.is(2, 'DD');
   if (deletesKeys) return startDropping(call, state, command);
   // Only words can tell the store that a read is no use.
   const isUntouched = state.isNoTouch && command.isUse;
-  const isNative =
-    !isUntouched && hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
-  if (command.level < SINCE.commandWords && isNative) {
-    const reply = command.translate!(call, state);
-    const isOneStep = payload.count <= 1 && !payload.hasLongKey;
-    if (isOneStep && call.targetDatabase === call.database) return reply;
-    payload.clear();
+  const operand = isUntouched ? null : nativeOperandOf(command, args);
+  if (typeof operand === 'function') return operand;
+  if (operand !== null) {
+    call.native = { operation: command.native!.operation, operand };
+    return command.native!.reply;
   }
   if (hasLongKey(command, args) && !takesStoredLongKeys(command, args, call.server.level())) {
     return refusal('KEY_TOO_LARGE');
@@ -193,16 +205,16 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   return cursor === null ? REPLIES : firstPage(call, state, cursor);
 }
 
-/** Its steps could not fit, so it need not go through the log to be refused. */
+/** Whether the command has more keys than a transaction has steps. The node can refuse it without the log. */
 function hasTooManyKeys(command: AnyCommand, args: Arguments): boolean {
   const [first, , step] = command.keys;
   return first > 0 && (lastKey(command, args) - first) / step >= STEPS_MAX;
 }
 
 function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
-  const { frame } = out;
-  const { source, at, bytes, count } = out.call.args;
-  if (!isPlainGetOrSet(out.call.args) || bytes[1]! > KEY_BYTES_MAX) return false;
+  const { args } = out.call;
+  const { source, at, bytes, count } = args;
+  if (!isPlainGetOrSet(args) || bytes[1]! > KEY_BYTES_MAX) return false;
   const isGet = count === 2;
   const { rights } = state.login;
   if (!rights.isAll) {
@@ -210,32 +222,33 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
     if (!rights.allows(isGet ? GET : SET)) return false;
     if (!rights.allowsKey(access, state.database, source, at[1]!, bytes[1]!)) return false;
   }
-  frame.command = isGet ? REQUEST.GET : REQUEST.PUT;
-  frame.flags = 0;
-  frame.database = state.database;
-  frame.source = source;
-  frame.keyAt = at[1]!;
-  frame.keyBytes = bytes[1]!;
-  frame.valueAt = at[2]!;
-  frame.valueBytes = isGet ? 0 : bytes[2]!;
+  out.frame.command = isGet ? REQUEST.GET : REQUEST.PUT;
+  out.frame.flags = 0;
   observe(out.call, state, isGet ? COUNTED.GET : COUNTED.SET, isGet ? PLAIN_GET : PLAIN_SET);
-  push(state, out, isGet ? VALUE : OK);
+  pushNative(state, out, isGet ? NO_OPERAND : args.span(2), isGet ? VALUE : OK);
   return true;
 }
 
-/** Rule 4. False: the command needs one of the checks or forms of `replyTo`. */
+/** Puts a command on keys straight into its row. Returns false if it needs a check or a form of `replyTo`. */
 function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { call, frame, requests } = out;
   const { args } = call;
   const command = storeCommand(args);
   if (command === null || hasFlag(command, NOT_PLAIN) || command.cursorOf !== null) return false;
-  if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
   if (args.spanBytes > PLAIN_BYTES_MAX || call.accessControl.restricts(state.login)) return false;
   if (hasFlag(command, CARRIES_RIGHTS) && state.login.user!.encodedRights.length > 0) return false;
   if (call.server.level() < command.level) return false;
+  const operand = nativeOperandOf(command, args);
+  if (typeof operand === 'function') return false;
   const { counts } = call.activity;
   const isAgain = counts.commands[state.lastCommand]!.name === command.name;
   observe(call, state, isAgain ? state.lastCommand : counts.numberOf(command.name), command);
+  if (operand !== null) {
+    frame.command = NATIVE_REQUESTS[command.native!.operation]!;
+    frame.flags = 0;
+    pushNative(state, out, operand, command.native!.reply);
+    return true;
+  }
   frame.command = (command.flags & COMMAND.WRITES) !== 0 ? REQUEST.CALL : REQUEST.READ_CALL;
   frame.flags = state.isResp3 ? RESP_FLAG.RESP3 : 0;
   const isWritingScript = (~command.flags & WRITING_SCRIPT) === 0;
@@ -254,7 +267,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   return true;
 }
 
-/** Adds the row for the call's words or steps. */
+/** Adds the row for the call's native operation, words or steps. */
 export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   const { call, frame } = out;
   const { payload, list } = call;
@@ -272,8 +285,13 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   if (call.blocks) state.flow = 'blocked';
   if (call.isExec) out.credit -= call.localWork;
   state.wait = call.wait;
+  if (call.native !== null) {
+    frame.command = NATIVE_REQUESTS[call.native.operation]!;
+    pushNative(state, out, call.native.operand, reply);
+    return;
+  }
   frame.database = call.database;
-  frame.source = payload.bytes;
+  frame.source = NONE;
   frame.keyBytes = 0;
   frame.valueAt = 0;
   frame.valueBytes = 0;
@@ -286,14 +304,17 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     frame.source = list.bytes;
     frame.valueBytes = list.used;
   } else if (payload.count === 0) frame.command = REQUEST.PING;
-  else if (!tryNative(out)) {
-    payload.finish(0);
-    frame.command = payload.writes ? REQUEST.TRANSACTION : REQUEST.READ;
+  else {
+    frame.command = REQUEST.READ;
+    frame.source = payload.encode();
     frame.valueBytes = payload.used;
   }
-  push(state, out, (list.flags & COMMAND.PUBLISHES) === 0 ? reply : withReceivers(out, reply));
-  const isCall = frame.command === REQUEST.CALL;
-  if (isCall ? (list.flags & CARRIES_AUTHOR) !== 0 : payload.hasFlush) signLast(out, state.login);
+  const amended = (list.flags & COMMAND.PUBLISHES) === 0 ? reply : withReceivers(out, reply);
+  if (state.isResp3) frame.flags |= RESP_FLAG.RESP3;
+  out.requests.push(state.connection, frame);
+  describeRow(state, out.requests, amended);
+  if (frame.command === REQUEST.CALL && (list.flags & CARRIES_AUTHOR) !== 0)
+    signLast(out, state.login);
   if (call.failure !== null) out.requests.error[out.requests.count - 1] = call.failure;
 }
 
@@ -305,34 +326,24 @@ export function answer(state: RespState, out: ProtocolOut, reply: Reply): void {
   submit(state, out, reply);
 }
 
-const NATIVE_REQUESTS: ReadonlyMap<number, number> = new Map([
-  [TX.GET, REQUEST.GET],
-  [TX.SET, REQUEST.PUT],
-  [TX.DELETE, REQUEST.DEL],
-  [TX.INCREMENT, REQUEST.INCREMENT],
-  [TX.APPEND, REQUEST.APPEND],
-]);
-
-/** Rule 3. */
-function tryNative({ call, frame }: ProtocolOut): boolean {
-  const { payload, reader } = call;
-  if (payload.count > 1 || call.needsRows) return false;
-  reader.begin(payload.bytes, 0, payload.used);
-  reader.next();
-  const request = NATIVE_REQUESTS.get(reader.operation);
-  if (request === undefined) return false;
-  if (reader.condition !== CONDITION.NONE || reader.expiry !== EXPIRY.NONE) return false;
-  frame.command = request;
-  frame.keyAt = reader.keyAt;
-  frame.keyBytes = reader.keyBytes;
-  frame.valueAt = reader.valueAt;
-  frame.valueBytes = reader.valueBytes;
-  return true;
+/** The value of the command's native operation, or the error for its words. Null: it is sent as words. */
+function nativeOperandOf({ native, arity }: AnyCommand, args: Arguments): Span | Reply | null {
+  const isNative = native !== null && args.count === Math.abs(arity);
+  return isNative && args.bytes[1]! <= KEY_BYTES_MAX ? native.operandOf(args) : null;
 }
 
-function push(state: RespState, { frame, requests }: ProtocolOut, reply: Reply): void {
+/** Adds the row for a native operation on the key in word 1. The caller has set the frame's command and flags. */
+function pushNative(state: RespState, out: ProtocolOut, operand: Span, reply: Reply): void {
+  const { frame, requests } = out;
+  const { source, at, bytes } = out.call.args;
   if (state.isResp3) frame.flags |= RESP_FLAG.RESP3;
-  requests.push(state.connection, frame);
+  frame.database = state.database;
+  frame.source = source;
+  frame.keyAt = at[1]!;
+  frame.keyBytes = bytes[1]!;
+  frame.valueAt = operand.at;
+  frame.valueBytes = operand.bytes;
+  requests.push(state.connection, frame, operand.source);
   describeRow(state, requests, reply);
 }
 

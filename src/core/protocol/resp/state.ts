@@ -5,13 +5,13 @@ import { newPrng, nextWord, type Prng } from '../../../base/prng.ts';
 import type { Rights } from '../../access/rights.ts';
 import { storeCommand } from '../../apply/table.ts';
 import { Arguments } from '../../commands/arguments.ts';
+import type { Span } from '../../commands/collection.ts';
 import { CommandList } from '../../commands/payload.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command, Translation } from '../../commands/row.ts';
-import { Payload } from '../../commands/steps.ts';
+import { Steps } from '../../commands/steps.ts';
 import { ListReader } from '../../engine/transactions/payload-reader.ts';
 import { HeldKeys } from '../../features/redelivery/public.ts';
-import { TxReader } from '../../transaction-reader.ts';
 import { type Gather, largeBytes } from '../gather.ts';
 import type { AccessControl, Login } from '../logins.ts';
 import type { Activity } from './activity/activity.ts';
@@ -171,16 +171,15 @@ export class Call implements Translation {
   /** The node keeps those of its connections' call current. */
   readonly heldKeys = new HeldKeys();
   readonly args: Arguments;
-  /** A request has steps or words, never both. */
-  readonly payload = new Payload();
+  /** A request is a native operation, or has steps, or has words. */
+  native: { readonly operation: number; readonly operand: Span } | null = null;
+  readonly payload = new Steps();
   readonly list = new CommandList();
-  readonly reader = new TxReader();
   readonly listReader = new ListReader(storeCommand);
-  /** Until the request is charged: its only command, if `args` went into the row as they are. */
+  /** The request's only command, if `args` went into its row unchanged. It is null again once the request's cost is estimated. */
   lone: Command | null = null;
   database = 0;
   targetDatabase = 0;
-  needsRows = false;
   blocks = false;
   isExec = false;
   /** Only with `isExec`: the work of the local commands that its reply runs at once. */
@@ -208,11 +207,11 @@ export class Call implements Translation {
   }
 
   begin({ database, random }: RespState): void {
-    this.payload.clear();
+    this.payload.clear(this.args.source);
     this.list.clear();
     this.database = database;
     this.targetDatabase = database;
-    this.needsRows = false;
+    this.native = null;
     this.blocks = false;
     this.isExec = false;
     this.wait = null;

@@ -190,7 +190,7 @@ function addKeys(keys: Keys, command: Command<unknown>, args: Arguments): void {
 /** The keys of the request that the command has made. `queue`: what EXEC has sent. */
 function keysOf(call: Call, command: AnyCommand, queue: Queue | null): Keys {
   const keys: Keys = { read: [], written: [] };
-  if (call.payload.count + call.list.commands === 0) return keys;
+  if (call.native === null && call.list.commands === 0) return keys;
   if (!hasFlag(command, COMMAND.LOCAL)) addKeys(keys, command, call.args);
   else if (queue !== null) {
     const { listReader: reader } = call;

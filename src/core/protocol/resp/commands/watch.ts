@@ -39,7 +39,6 @@ export const watch: Answer = (call, state) => {
     return refusal('TRANSACTION_TOO_LARGE');
   }
   const keys: string[] = [];
-  payload.expect(args);
   for (let word = 1; word < args.count; word++) {
     const key = nameOfWord(state.database, args, word);
     if (watched.revisions.has(key)) continue;

@@ -70,11 +70,11 @@ export interface Group {
   readonly saving: Saving;
   readonly install: Install;
   readonly membership: Membership;
-  /** The requests that it has run as a leader, for operators. */
+  /** The numbers of requests that this replica has run as the leader, for operators. */
   readonly counters: { reads: number; writes: number };
 }
 
-/** When a sleeping group's next timer is due, and what the limits of the log count of it. */
+/** When a sleeping group's next timer is due, and the bytes and entries of its log, which count towards the node's limits. */
 interface Sleep {
   readonly until: number;
   readonly contentBytes: number;
@@ -225,7 +225,7 @@ export class Saving {
   exportIndex = ZERO_INDEX;
   /** Another snapshot would free value files, even if nothing has changed (values/garbage.ts). */
   freesSpace = false;
-  /** The leader has cued the snapshot after the one at this index (stagger.ts). -1: it has not. */
+  /** The leader has asked for the snapshot that follows the one at this index (snapshots/stagger.ts). -1: it has not asked. */
   cuedAfter = -1;
   /** A leader's term, next heartbeat and `dueShare` when it last looked for followers to cue. */
   readonly cues = { term: 0, heartbeat: 0, share: 0 };
@@ -308,10 +308,10 @@ export interface Drain {
 /** Whether requests of this group are executed here. */
 export const isLeading = (group: Group): boolean => group.raft.role === 'leader';
 
-/** No state has a majority of the voters (repair/hash-checks.ts). */
+/** Whether the state hashes differ, and none has a majority of the voters (repair/hash-checks.ts). */
 export const isTied = ({ hashes: { tiedIndex } }: Group): boolean => tiedIndex > 0;
 
-/** It was dropped here, and waits for its state again (placement/drop.ts). */
+/** Whether the replica was dropped from this node, and now waits for its state again (placement/drop.ts). */
 export const isReturning = ({ rebuild }: Group): boolean =>
   rebuild?.code === 'UNAVAILABLE' && !rebuild.isCatchUp;
 

@@ -60,7 +60,7 @@ export class Asker {
   }
 }
 
-/** Until when each kind of report is wanted. */
+/** The time until which some reader wants each kind of report. */
 export class Wants {
   readonly #until = KINDS.map(() => 0);
 
@@ -83,11 +83,11 @@ export class Feed {
   isRemote = false;
   /** A subscription has started without this group, and must not get its older messages. */
   isLeftOut = false;
-  /** The open PULL, only while `isRemote`. Null: the next is due. */
+  /** The unanswered request for the leader's reports, while `isRemote`. Null: the next one is due. */
   pull: OpenPull | null = null;
   /** The answer to the feed's pull. It waits here until the stores are between two entries. */
   answer: Uint8Array | null = null;
-  /** The start of a large report, and the process, the kinds and the index that it is for. */
+  /** The pieces of a large report that have arrived, and a name made of its sender's process, its kinds and its index. */
   pieces: Uint8Array[] = [];
   piecesOf = '';
   /** When the feed last advanced or was current, and as of when it was current. */
@@ -112,11 +112,11 @@ export interface Pull {
   readonly id: number;
   readonly kinds: number;
   readonly afterIndex: number;
-  /** So many bytes of the next report have arrived. */
+  /** The sender already has this many bytes of the next report. */
   readonly offset: number;
   /** When the pull is answered even without news. */
   readonly dueAt: number;
-  /** The applied index up to which it has no news. */
+  /** The entries up to this index have nothing to report for this pull. */
   checkedIndex: number;
 }
 
@@ -128,7 +128,7 @@ export class Journal {
   /** The last index that a barrier was given. Its node may need a report to get there. */
   awaitedIndex = 0;
   bytes = 0;
-  /** One for each entry, oldest first, from `#first` on. The last is of the applied index. */
+  /** The reports from `#first` on, one for each entry and oldest first. The last is that of the applied index. */
   #reports: { readonly report: Report; readonly at: number }[] = [];
   #first = 0;
 

@@ -12,16 +12,16 @@ export interface Outstanding {
   /** The number of the last progress query before this batch was sent. */
   lastQuery: number;
   readonly requests: ReadRows;
-  /** Whether our log will show the outcome of its writes (outcomes.ts). */
+  /** Whether our log will show the outcome of its writes (forwarding/outcomes.ts). */
   isTracked: boolean;
-  /** Whether the replicas keep their results, and whether one has told them all (ask-outcomes.ts). */
+  /** Whether the replicas keep their results, and whether one has told them all (forwarding/ask-outcomes.ts). */
   isKept: boolean;
   isSettled: boolean;
   /** An index that was committed before it was sent. */
   readonly afterIndex: number;
-  /** Whose requests have not been ended because the leader was lost. */
+  /** The clients whose requests still wait after the leader was lost. Patient ones are those that cannot retry safely. */
   waitingClients: 'all' | 'patient' | 'none';
-  /** The requests that precede a write in our applied log, and their size (reads-from-log.ts). */
+  /** The requests that precede a write in our applied log, and their size (forwarding/reads-from-log.ts). */
   passedRows: number;
   passedBytes: number;
 }
@@ -34,15 +34,15 @@ export interface ForwardStream {
   readonly term: Term;
   /** At the start of this turn, its leader was still known to lead. */
   isCurrent: boolean;
-  /** When the stream was last found to be overdue and without its leader (in-doubt.ts). */
+  /** When the stream was last found to be overdue and without its leader (forwarding/in-doubt.ts). */
   leaderMissedAt: Millis | null;
   /** When a later leader may be asked for outcomes again. */
   askAt: number;
-  /** Until then a read that cannot run again waits for the former leader's reply (outcomes.ts). */
+  /** Until then a read that cannot run again waits for the former leader's reply (forwarding/outcomes.ts). */
   replyDueAt: number;
   /** The last applied entry that was searched for our writes, or preceded the stream. */
   seenIndex: LogIndex;
-  /** Whether reads may be answered from our own state (reads-from-log.ts). */
+  /** Whether reads may be answered from our own state (forwarding/reads-from-log.ts). */
   readsFromLog: boolean;
   nextSequence: number;
   /** The last batch that was sent. Later ones wait for space in the window. */
@@ -64,10 +64,10 @@ export interface ForwardStream {
 
 interface HeldBatch {
   readonly round: number;
-  /** When it began to wait. It is infinite once the batch runs, however long that takes. */
+  /** When the batch began to wait. It is infinite once the batch runs, however long that takes. */
   since: number;
   readonly reads: ReadRows;
-  /** From the leader's answer. 0: there is none yet. */
+  /** The read index and the stamp from the leader's answer. Both are 0 until it arrives. */
   index: number;
   stamp: number;
 }

@@ -4,7 +4,7 @@ import { type LogIndex, type Millis, millis, type StoreId, type Term } from '../
 export interface Freshness {
   /** Every entry committed by this time is applied. Null: no such time is known. */
   currentAt: Millis | null;
-  /** Gives the next `currentAt` once its index is applied. */
+  /** A leader's commit index and its time, which becomes `currentAt` once that index is applied. */
   awaited: CommitPoint | null;
   readonly goal: Goal;
   /** The commit index that a leader announced last. */
@@ -27,7 +27,7 @@ export interface CommitPoint {
 /** What the leader of `term` needs to stamp its entries (replication/log-clock.ts). */
 export interface LogClock {
   term: number;
-  /** The offset after the last entry of its log. */
+  /** The offset of log time from the wall clocks, after the last entry of the leader's log. */
   offset: number;
   /** Log time minus the monotonic clock, at the last check. Null: there was none in this term. */
   reading: number | null;
@@ -65,7 +65,7 @@ export interface EffectsRecord {
 
 /** What a replica keeps to replay the effects of scripts (script-effects/state.ts). */
 export class GroupEffects {
-  /** As a leader, it reports its progress until then. 0: it does not. */
+  /** A leader reports its progress to its followers until this time. 0: it does not report. */
   reportsUntil = 0;
   /** The applied index and the commit index of its last report. */
   reportedApplied = 0;

@@ -16,11 +16,9 @@ import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import {
   cutIntoParts,
-  DATABASE_AT,
-  heldPopsOf,
-  revisionOfHeldPop,
   TICKET_BYTES,
   TICKETS_MAX,
+  wasFlushed,
 } from '../../core/features/redelivery/public.ts';
 import { RespReader, textOf } from '../../core/protocol/resp/client.ts';
 import type { ResultLane } from '../../core/results.ts';
@@ -185,9 +183,7 @@ export class Settlements implements Requester {
   /** A node that lacks the group's replica does not see its flushes. */
   #wasFlushed(copy: Uint8Array): boolean {
     const store = this.#route.replica?.store;
-    const flushedAt =
-      store === undefined ? 0 : (heldPopsOf(store).flushRevisions[copy[DATABASE_AT]!] ?? 0);
-    return flushedAt > revisionOfHeldPop(copy);
+    return store !== undefined && wasFlushed(store, copy);
   }
 
   #endRestore(pop: Pop): void {

@@ -14,7 +14,6 @@ import type { GroupId } from '../../base/units.ts';
 import { readCursor } from '../../core/commands/cursors.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { scannedPrefix } from '../../core/features/keys/public.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
 import { commandOf, type RoutedRequest } from '../group-state/batch.ts';
@@ -74,12 +73,13 @@ export function scanStep(ring: Ring, request: RoutedRequest, { step }: Summary):
   return { parts: [{ group: page.group, command }], errands: [], merge };
 }
 
-/** The group finds any fault in the words. */
+/** Sends a SCAN to the group that its cursor names. That group reports any error in the words. */
 export function scanWords(ring: Ring, summary: Summary): Spread {
   const { args } = summary;
   const words = Array.from({ length: args.count }, (_, word) => args.view(word));
   const cursor = readCursor(args.quoted(1));
-  const page = pageAt(ring, BigInt(cursor ?? 0), WORD_BITS, scannedPrefix(args));
+  const [prefix] = summary.command!.keyPrefixes!(args);
+  const page = pageAt(ring, BigInt(cursor ?? 0), WORD_BITS, prefix!);
   if (cursor !== null) words[1] = asciiBytes(`${page.from}`);
   const parts = [{ group: page.group, command: summary.withWords(words) }];
   return { parts, errands: [], merge: ([result]) => withNextCursor(result!, page) };

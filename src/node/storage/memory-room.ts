@@ -60,8 +60,7 @@ interface HeardReport extends MemoryReport {
  *   disk-full  The disk takes no more values, and the stores go on growing (rule 7).
  *   blocked    They have used up their memory too. Entries and loads wait until the disk has room.
  */
-export type SpillState =
-  'off' | 'ready' | 'far-over' | 'behind' | 'exhausted' | 'disk-full' | 'blocked';
+export type Spill = 'off' | 'ready' | 'far-over' | 'behind' | 'exhausted' | 'disk-full' | 'blocked';
 
 export const isDiskFull = ({ spill }: MemoryRoom): boolean =>
   spill === 'disk-full' || spill === 'blocked';
@@ -81,7 +80,7 @@ export class MemoryRoom {
   budgetBytes: number;
   /** The size at which the node is overfull. A hash table grows in steps, so the margin starts after the step. */
   overfullBytes = 0;
-  spill: SpillState = 'off';
+  spill: Spill = 'off';
   /** The pinned bytes of all stores with which the node would be full, and the margin at that size. */
   capacityBytes: number;
   marginBytes = 0;

@@ -1,8 +1,7 @@
 /** What the stores of a node keep in memory and in value files. No result of apply depends on it. */
 import { memoryBytesOf } from '../../core/engine/table/footprint.ts';
 import { coldBytes } from '../../core/engine/totals.ts';
-import type { CommonView } from '../common.ts';
-import type { StorageFields } from './view.ts';
+import type { LogSpaceView } from './view.ts';
 
 export interface MemoryUse {
   /** The records, hash slots and expiry heaps of all stores. `storeMemoryBytesMax` limits this figure. */
@@ -35,10 +34,7 @@ const NOTHING = {
   lostValues: 0,
 };
 
-export function memoryUseOf({
-  groups,
-  space,
-}: CommonView & Pick<StorageFields, 'space'>): MemoryUse {
+export function memoryUseOf({ groups, space }: Pick<LogSpaceView, 'groups' | 'space'>): MemoryUse {
   const use = { ...NOTHING };
   for (const { store } of groups) {
     const { cold } = store.slab;

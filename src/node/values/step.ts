@@ -19,7 +19,7 @@ import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import { snapshotsCompleted } from '../snapshots/snapshots.ts';
-import { lentBytesOf, mustWaitForSpill, type SpillState } from '../storage/memory-room.ts';
+import { lentBytesOf, mustWaitForSpill, type Spill } from '../storage/memory-room.ts';
 import { guardWrites } from './admission.ts';
 import { checkMarkedFiles } from './damage.ts';
 import { serveExports } from './exports.ts';
@@ -86,7 +86,7 @@ function isInUse(node: ValuesView): boolean {
 }
 
 /** Moves values out of one store if the node is above its budget, and returns the state after that. */
-function keepBudget(node: ValuesView, replicas: readonly Replica[]): SpillState {
+function keepBudget(node: ValuesView, replicas: readonly Replica[]): Spill {
   const { values, config } = node;
   const { memory } = node.space;
   const usedBytes = replicas.reduce((sum, { store }) => sum + memoryBytesOf(store), 0);

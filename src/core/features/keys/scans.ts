@@ -97,7 +97,7 @@ export const fixedStart = (pattern: Uint8Array): Uint8Array =>
   latin1Bytes(splitPattern(latin1(pattern.subarray(0, PATTERN_BYTES_MAX))).start);
 
 /** The bytes with which every key starts that a SCAN with these words returns. */
-export function scannedPrefix(args: Arguments): Uint8Array {
+function scannedPrefix(args: Arguments): Uint8Array {
   let match = 0;
   for (let word = 2; word + 1 < args.count; word += 2) if (args.is(word, 'MATCH')) match = word + 1;
   return fixedStart(match === 0 ? EVERY_KEY : args.view(match));

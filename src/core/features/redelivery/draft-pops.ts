@@ -74,6 +74,10 @@ const EVENTS = { LEFT: emits('l', 'lpush'), RIGHT: emits('l', 'rpush'), SCORE: e
 
 const clamped = (time: number): number => Math.min(Math.max(0, time), Number.MAX_SAFE_INTEGER);
 
+/** Whether the database of a held pop was flushed after that pop. */
+export const wasFlushed = (state: StoreState, pop: Uint8Array): boolean =>
+  (heldPopsOf(state).flushRevisions[pop[DATABASE_AT]!] ?? 0) > revisionOfHeldPop(pop);
+
 /** The elements of the held pops that the group has committed. */
 export const heldElements = ({ tables }: StoreState): number =>
   tables.find(({ database }) => database === CATALOG)?.heldElements ?? 0;

@@ -44,6 +44,9 @@ const ALLOWED = [
 /** It runs no command. It stands before the test server's nodes, and guesses what a program means. */
 const OBSERVER = 'src/test-server/dialects/resp.ts';
 
+/** This folder defines the commands of Redis' stream of changes, some of which have no row here. */
+const REPLAYED = 'src/transfer/replayed/';
+
 const NAMES = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
 const NAME = `'(?:${[...NAMES].map((name) => name.replace('|', '\\|')).join('|')})'`;
 
@@ -66,7 +69,7 @@ const SEES_COMMANDS =
 test('each check of a command name has a reason', () => {
   const found = productFiles('src')
     .filter((file) => !/^src\/core\/(commands|features)\/|\/testing\//.test(file))
-    .filter((file) => file !== OBSERVER)
+    .filter((file) => file !== OBSERVER && !file.startsWith(REPLAYED))
     .flatMap((file) => {
       const text = readFileSync(file, 'utf8');
       const lines = text.split('\n');

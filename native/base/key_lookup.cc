@@ -101,6 +101,30 @@ Walk begin_at_home(const Shards& shards, std::uint32_t high) {
   return {slots, slots + 2 * home, slots + 2 * count, high};
 }
 
+// Moves to the first slot that is not earlier. No earlier slot may follow that one.
+void bisect(Walk& walk, const auto& is_earlier) {
+  for (const std::uint32_t* end = walk.end; walk.at < end;) {
+    const std::uint32_t* const middle = walk.at + (end - walk.at) / 4 * 2;
+    if (is_earlier(middle))
+      walk.at = middle + 2;
+    else
+      end = middle;
+  }
+}
+
+// Skips the records with a lower upper half of the hash. Keys that arrive in the order of their
+// hashes can make thousands of them (src/core/engine/table/shard.ts).
+void skip_lower_hashes(Walk& walk) {
+  constexpr int kProbesMax = 64;
+  const auto is_lower = [&](const std::uint32_t* slot) {
+    return slot[1] != 0 && slot[0] < walk.high;
+  };
+  for (int probes = 1; walk.at < walk.end && is_lower(walk.at); probes++) {
+    if (probes == kProbesMax) return bisect(walk, is_lower);
+    walk.at += 2;
+  }
+}
+
 // Skips the records that have the key's upper half of the hash, but sort before it: by the lower
 // half, and then by their bytes. Chosen names can make thousands of them.
 void skip_earlier_ties(Walk& walk, std::span<const std::uint8_t> key, const HashSeed& seed,
@@ -116,13 +140,7 @@ void skip_earlier_ties(Walk& walk, std::span<const std::uint8_t> key, const Hash
     const std::uint32_t other_low = low_of(other);
     return other_low == low ? std::ranges::lexicographical_compare(other, key) : other_low < low;
   };
-  for (const std::uint32_t* end = walk.end; walk.at < end;) {
-    const std::uint32_t* const middle = walk.at + (end - walk.at) / 4 * 2;
-    if (is_earlier(middle))
-      walk.at = middle + 2;
-    else
-      end = middle;
-  }
+  bisect(walk, is_earlier);
 }
 
 // Each pass prefetches what the next one reads: slots, then records.
@@ -139,7 +157,7 @@ void find_some(const Ranges& keys, const HashSeed& seed, const Shards& shards,
   }
   for (std::size_t at = 0; at < keys.count; at++) {
     Walk& walk = walks[at];
-    while (walk.at < walk.end && walk.at[1] != 0 && walk.at[0] < walk.high) walk.at += 2;
+    skip_lower_hashes(walk);
     if (walk.is_at_hash()) prefetch(record_at(regions, walk.at[1]), kNearRecordBytes);
   }
   for (std::size_t at = 0; at < keys.count; at++) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
-import { keyed, put, putUntil, Replica } from '../../core/apply/testing/fixture.ts';
+import { bytesOf, keyed, put, putUntil, Replica } from '../../core/apply/testing/fixture.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Addon } from '../native/addon.ts';
 import { loadAddon } from '../native/load.ts';
@@ -62,6 +62,21 @@ describe.skipIf(addon === null)(`native regions (skipped without the helper: ${r
       expect(accelerated).toEqual(plain);
       expect(plain!.filter(({ status }) => status === STATUS.VALUE).length).toBeGreaterThan(4_000);
     }
+  });
+
+  test('hold keys that crowd the start of a shard, which the native lookup finds too', () => {
+    const replica = Replica.formed({}, openMemory(addon));
+    const { hash } = replica.state.tables[0]!;
+    const keys = Array.from({ length: 100_000 }, (_, at) => `${at}`).filter((key) => {
+      hash.hash(bytesOf(key), 0, key.length);
+      return hash.high < 2 ** 24;
+    });
+    replica.run(keys.filter((_, at) => at % 3 > 0).map((key) => put(key, key)));
+    const found = replica.read(keys.map((key) => keyed(OPERATION.GET, key)));
+    expect(keys.length).toBeGreaterThan(300);
+    expect(found.map(({ status }) => status === STATUS.VALUE)).toEqual(
+      keys.map((_, at) => at % 3 > 0),
+    );
   });
 
   test('are refused when there is no memory', () => {

@@ -14,7 +14,8 @@
  *     h      .03 .21 .22 .24 .58 .97  .98  ─     .22 and .24 are displaced by .21's neighbours
  *
  * A snapshot inserts records in hash order. In a small shard they would all cluster far from their
- * home slots, so the loader reserves capacity first.
+ * home slots, so the loader reserves capacity first. A restore or an import of the cluster's own keys
+ * has that order too, and cannot reserve. So a probe that gets long goes on by bisection.
  *
  * A shard resizes in one step, copying 8 bytes per slot. That takes about 4 ns per key: 1 ms with
  * 16 million keys in the 64 shards, 10 ms with 160 million. Incremental resizing would double the
@@ -27,6 +28,8 @@ const CAPACITY_MIN = 8;
 const SPARE_SLOTS = 8;
 /** The initial length of `slots`. */
 export const WORDS_MIN = 2 * (CAPACITY_MIN + SPARE_SLOTS);
+/** A probe bisects after this many words. Keys in a random order hardly ever get that far. */
+export const PROBE_WORDS_MAX = 128;
 const TWO_32 = 0x1_0000_0000;
 /** A shard grows by half when its load factor exceeds 13/16. */
 const LOAD_NUMERATOR = 13;
@@ -71,6 +74,17 @@ export class Shard {
       if (slots[at]! >= high) return slots[at] === high ? slots[at + 1]! : 0;
     }
     return 0;
+  }
+
+  /** The first slot from `from` on that is empty, or has at least this upper half of a hash. `from` is not before its home. */
+  bisect(from: number, hashHigh: number): number {
+    const [{ slots }, high] = [this, hashHigh >>> 0];
+    for (let end = this.length; from < end;) {
+      const middle = (from + end) >>> 1;
+      if (slots[2 * middle + 1] !== 0 && slots[2 * middle]! < high) from = middle + 1;
+      else end = middle;
+    }
+    return from;
   }
 
   /** Whether the shard must grow before the next insert. */

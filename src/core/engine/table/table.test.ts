@@ -135,6 +135,22 @@ test('an older cluster finds a key among thousands with its hash in a few steps'
   }
 });
 
+test('keys that arrive in the order of their hashes are placed without a walk over their cluster', () => {
+  const tabled = new Tabled(HASHES[0]![1]());
+  const names = Array.from({ length: 80_000 }, (_, n) => `${n}`);
+  const sorted = names
+    .map((name) => tabled.order(name))
+    .filter((it) => it < '01')
+    .sort();
+  const keys = sorted.map((it) => it.slice(16));
+  const bisecting = vi.spyOn(tabled.table.shards[0]!, 'bisect');
+  for (const [at, key] of keys.entries()) if (at % 7 !== 0) tabled.put(key, 1);
+  expect(bisecting.mock.calls.length).toBeGreaterThan(keys.length / 3);
+  expect(keys.map((key) => tabled.has(key))).toEqual(keys.map((_, at) => at % 7 !== 0));
+  for (const key of keys) tabled.put(key, 2);
+  expect(tabled.walked()).toEqual(keys);
+});
+
 test('a test for a key does not depend on the key that was located last', () => {
   const tabled = new Tabled(new AimedHash());
   const [early, late] = ['\x00', '\x08'];

@@ -41,7 +41,7 @@ import {
 } from './record.ts';
 import { hasKey, keyOf } from './record-keys.ts';
 import { RecordShare } from './record-share.ts';
-import { SHARD_SHIFT, SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
+import { PROBE_WORDS_MAX, SHARD_SHIFT, SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
 import { HUGE_BYTES, type Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
@@ -238,7 +238,9 @@ export class Table {
     const shard = this.shards[shardOf(high | 0)]!;
     const slots = shard.slots;
     let at = 2 * shard.home(high | 0);
-    while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
+    const far = Math.min(slots.length, at + PROBE_WORDS_MAX);
+    while (at < far && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
+    if (at === far) at = 2 * shard.bisect(at >>> 1, high | 0);
     this.slot = at >>> 1;
     this.address = 0;
     if (at >= slots.length || slots[at + 1] === 0 || slots[at] !== high) return false;

@@ -3,8 +3,8 @@ import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from './settings.ts';
 
 const MIB = 2 ** 20;
 /**
- * A disk holds this many quotas beside its reserve. Value files with their garbage take two, and a snapshot
- * for a backup or a peer takes one. A member that loads its leader's snapshot also writes new value files.
+ * A disk holds this many quotas beside its reserve. Value files with their garbage take two, and the
+ * snapshots and the log one. A member that is sent a snapshot keeps its old files until it has the new ones.
  */
 export const diskQuotasOf = (members: number): number => (members > 1 ? 4 : 3);
 export const DISK_RESERVE_BYTES = 1024 * MIB;

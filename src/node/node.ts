@@ -16,7 +16,6 @@ import { identity } from '../core/identity/step.ts';
 import { newPeerFrameView } from '../core/protocol/peer-frame.ts';
 import { PLAIN_HEADROOM, type WireMetrics } from '../core/protocol/writer.ts';
 import { ResultLane } from '../core/results.ts';
-import { newSnapshotsOut } from '../core/snapshots/out.ts';
 import { LOG_START } from '../core/wal/flush.ts';
 import { newWalOut } from '../core/wal/state.ts';
 import { serverStatus } from './admin/server-status.ts';
@@ -219,7 +218,6 @@ export class Node implements NodeDriver {
       running: newRunningEntry(),
       firstGroup: 0,
       mustStoresRest: false,
-      snapshotsOut: newSnapshotsOut(),
       stopping: null,
       records: [],
       reservedBytes: 0,

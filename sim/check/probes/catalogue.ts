@@ -94,6 +94,7 @@ const CLUSTER = {
   'value-damage-repaired': 'A node replaced a damaged value by a good copy.',
   'stubs-loaded': 'A node started from a snapshot with stubs.',
   'snapshot-exported': 'A node made a snapshot with all values from one with stubs.',
+  'snapshot-imported': 'A node wrote the values of an arriving snapshot into value files.',
   // clients
   'session-retry-over-failover':
     'A leader elected after the first attempt answered a session retry.',

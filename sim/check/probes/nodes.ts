@@ -119,6 +119,7 @@ function observeValues(state: NodeState, probes: ProbeLedger): void {
     const isExported = group.files.files.some(({ exported }) => exported !== null);
     probes.sometimes('value-awaited-by-entry', isBehind && awaitsValues(state, group));
     probes.sometimes('snapshot-exported', isExported);
+    probes.sometimes('snapshot-imported', (group.files.receiving?.valueFiles.size ?? 0) > 0);
   }
 }
 

@@ -46,18 +46,53 @@ test('a dead value file stays while the last snapshot names it', () => {
   scenario.finish();
 });
 
-test('an empty node catches up from an export, and spills it as it loads', () => {
+test('an empty node catches up from an export, and writes each value once', () => {
   const { scenario, leader } = withBacklog(3);
   scenario.takeFirstSnapshot(leader);
   const follower = scenario.follower();
   scenario.replaceDisk(follower);
   scenario.until(() => exportsAt(scenario, leader).length > 0);
+  let mostBytes = 0;
+  scenario.until(() => {
+    const sizes = scenario.files(follower, 'snapshot-').map(({ file }) => file.size());
+    mostBytes = Math.max(mostBytes, ...sizes);
+    return (scenario.replica(follower)?.install.lastIndex ?? 0) > 0;
+  });
+  expect(mostBytes).toBeLessThan((JOBS * 600) / 4);
+  expect(diskBytes(scenario, follower)).toBeLessThan(JOBS * 600 * 1.3);
   scenario.converge();
   scenario.until(() => useAt(scenario, follower).coldValues === JOBS);
-  // The leader's export and the follower's full snapshot both go.
-  const isSmall = ({ file }: { file: { size(): number } }) => file.size() < (JOBS * 600) / 4;
   scenario.until(() => exportsAt(scenario, leader).length === 0);
-  scenario.until(() => scenario.files(follower, '.snapshot').every(isSmall));
+  // It starts from the snapshot and the value files that it has made of the export.
+  scenario.powerCycle([follower]);
+  scenario.converge();
+  scenario.transfer(leader, follower);
+  scenario.until(() => scenario.leader() === follower);
+  expectJobs(scenario, follower);
+  scenario.finish();
+});
+
+test.each(['a power cut', 'a full disk'])('an import starts over after %s', (fault) => {
+  const snapshotSizes = {
+    ...SNAPSHOT_SIZES,
+    chunkBytesMax: 2_000,
+    windowBytesMax: 2_000,
+    writeBytesMax: 8_192,
+  };
+  const { scenario, leader } = withBacklog(3, { snapshotSizes });
+  const follower = scenario.follower();
+  scenario.takeFirstSnapshot(leader);
+  scenario.replaceDisk(follower);
+  scenario.until(() => diskBytes(scenario, follower) > (JOBS * 600) / 2);
+  if (fault === 'a power cut') scenario.powerCycle([follower]);
+  else {
+    scenario.leaveFree(follower, 0);
+    scenario.until(() => diskBytes(scenario, follower) === 0);
+    expect(scenario.replica(follower)!.install.lastIndex).toBe(0);
+    scenario.world.disk(follower as never).occupy(0);
+  }
+  scenario.converge();
+  scenario.until(() => diskBytes(scenario, follower) < JOBS * 600 * 1.6);
   scenario.transfer(leader, follower);
   scenario.until(() => scenario.leader() === follower);
   expectJobs(scenario, follower);
@@ -163,6 +198,8 @@ test('a transfer that meets a damaged value starts over after the repair', () =>
   scenario.until(() => scenario.replica(follower)!.install.lastIndex > 0);
   scenario.converge();
   expect(scenario.state(leader).values.repairs).toBe(1);
+  // The value files of the first attempt go.
+  scenario.until(() => diskBytes(scenario, follower) < JOBS * 600 * 1.3);
   scenario.transfer(leader, follower);
   scenario.until(() => scenario.leader() === follower);
   expectJobs(scenario, follower);

@@ -2,7 +2,9 @@
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
 import type { Member, SnapshotMeta } from '../types.ts';
-import type { SnapshotFile } from './work.ts';
+import type { BeginImport, Export, SnapshotFile } from './work.ts';
+
+export type EventOf<Kind> = Extract<SnapshotsEvent, { readonly kind: Kind }>;
 
 export type SnapshotsEvent =
   /**
@@ -34,11 +36,7 @@ export type SnapshotsEvent =
   /** As the leader of `term`, sends the newest snapshot to `to`. May be repeated. */
   | { readonly kind: 'send'; readonly to: Member; readonly term: Term; readonly isHeard?: boolean }
   /** The export of a file with stubs has begun, is ready, or has ended. */
-  | {
-      readonly kind: 'exported';
-      readonly file: SnapshotFile;
-      readonly exported: SnapshotFile['exported'];
-    }
+  | { readonly kind: 'exported'; readonly file: SnapshotFile; readonly exported: Export | null }
   /** The file, or a value that it names, is damaged. */
   | { readonly kind: 'unexportable'; readonly file: SnapshotFile }
   /** This node has stepped down. */
@@ -54,6 +52,7 @@ export type SnapshotsEvent =
       readonly body: Uint8Array;
       readonly commitIndex: LogIndex;
       readonly term: Term;
+      readonly beginImport?: BeginImport;
     }
   /** The snapshot received at `index` is loaded, and Raft has installed it. */
   | { readonly kind: 'installed'; readonly index: LogIndex }

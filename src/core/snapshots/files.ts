@@ -141,8 +141,11 @@ export function removeReleased(state: SnapshotsState, out: SnapshotsOut): void {
 }
 
 /** Whether a snapshot that is kept, or being written, may have a stub for this value file. */
-export function namesValueFile({ files, save }: SnapshotsState, number: number): boolean {
-  if (save?.valueFiles.has(number) === true) return true;
+export function namesValueFile(
+  { files, save, receiving }: SnapshotsState,
+  number: number,
+): boolean {
+  if (save?.valueFiles.has(number) || receiving?.valueFiles.has(number)) return true;
   return files.some(
     ({ header, valueFiles }) => header?.hasStubs !== false && valueFiles?.has(number) !== false,
   );

@@ -64,18 +64,3 @@ export function newSnapshotsOut(): SnapshotsOut {
     damaged: 0 as LogIndex,
   };
 }
-
-export function clearSnapshotsOut(out: SnapshotsOut): void {
-  out.failed = null;
-  out.submissions = [];
-  out.opened = false;
-  out.saved = null;
-  out.saveFailed = null;
-  out.loadBegun = false;
-  out.loaded = [];
-  out.loadDone = null;
-  out.received = null;
-  out.messages = [];
-  out.sent = [];
-  out.damaged = 0 as LogIndex;
-}

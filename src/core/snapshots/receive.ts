@@ -5,8 +5,8 @@
  *    one file. The answer to an out-of-order chunk gives the offset to resume at.
  * 2. A transfer starts at offset 0 and does not survive a restart of the receiver. The first answer
  *    after a restart rewinds the sender to 0.
- * 3. `held` counts written bytes, so the sender's window keeps the network from outrunning the
- *    disk. With a full buffer, the receiver drops a chunk and requests it again later.
+ * 3. `held` counts written or imported bytes, so the sender's window keeps the network from outrunning
+ *    the disk. With a full buffer, the receiver drops a chunk and requests it again later.
  * 4. Another file replaces the incoming one if its term, else its index, else its round is higher.
  *    Late chunks of older transfers change nothing. A fully received file is never replaced:
  *    verifying a large one takes long, and under steady writes a newer one always comes.
@@ -18,30 +18,24 @@
  * A sender that gets no answer retries or times out.
  */
 import { assert } from '../../base/assert.ts';
-import { type LogIndex, type Millis, NEVER, type Term } from '../../base/units.ts';
+import { type LogIndex, type Millis, NEVER } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
-import type { Member } from '../types.ts';
+import type { EventOf } from './event.ts';
 import { dropFile } from './files.ts';
-import {
-  type Chunk,
-  encodeAnswer,
-  type FileIdentity,
-  MESSAGE_TYPE,
-  sameFile,
-  type Verdict,
-} from './message.ts';
+import { type Chunk, encodeAnswer, MESSAGE_TYPE, sameFile, type Verdict } from './message.ts';
 import type { SnapshotsOut } from './out.ts';
 import { findFile, type SnapshotsState } from './state.ts';
-import { abandonTempFile, beginTempFile, queueBytes, type TempFileResult } from './temp-file.ts';
+import {
+  abandonTempFile,
+  beginTempFile,
+  feedImport,
+  queueBytes,
+  type TempFileResult,
+} from './temp-file.ts';
 import type { IncomingSnapshot } from './work.ts';
 
 /** A chunk with its sender and this node's Raft state. */
-export interface Arrival {
-  readonly from: Member;
-  readonly chunk: Chunk;
-  readonly commitIndex: LogIndex;
-  readonly term: Term;
-}
+export type Arrival = EventOf<'message'> & { readonly chunk: Chunk };
 
 export function receiveChunk(
   state: SnapshotsState,
@@ -100,10 +94,15 @@ function beginIncoming(
   if (state.incoming.tempFile?.isComplete === true) return null;
   abandonTempFile(state.incoming);
   const { identity, leaderTerm, round } = chunk;
-  beginTempFile(state.incoming, { index: identity.index, offset: 0, expected: identity });
+  const valueFiles = new Set<number>();
+  const steps = arrival.beginImport?.(identity, valueFiles);
+  const importing = steps ? { steps, step: steps.next() } : null;
+  const { index } = identity;
+  beginTempFile(state.incoming, { index, writtenBytes: 0, expected: identity, importing });
   state.receiving = {
     from,
     identity,
+    valueFiles,
     leaderTerm,
     phase: 'arriving',
     acceptedBytes: 0,
@@ -151,6 +150,7 @@ function accept(
   queueBytes(tempFile, data.slice());
   receiving.acceptedBytes += data.length;
   tempFile.isComplete = receiving.acceptedBytes === receiving.identity.fileBytes;
+  if (tempFile.importing !== null) onIncomingResult(state, out, feedImport(state.incoming));
 }
 
 /** Whether writing, verifying or loading the received file advanced recently (rule 6). */
@@ -171,27 +171,26 @@ export function onIncomingResult(
   out: SnapshotsOut,
   result: TempFileResult,
 ): void {
+  if (result.kind === 'none') return;
   const { receiving, incoming } = state;
   assert(receiving !== null, 'internal', 'incoming file without a transfer');
   switch (result.kind) {
     case 'written':
-      if (receiving.hasDroppedChunk)
-        answerSender(out, receiving, 'wanted', receiving.acceptedBytes);
-      else answerSender(out, receiving, 'held', incoming.tempFile!.writtenBytes);
+      if (receiving.hasDroppedChunk) answer(out, receiving, 'wanted', receiving.acceptedBytes);
+      else answer(out, receiving, 'held', incoming.tempFile!.writtenBytes);
       receiving.hasDroppedChunk = false;
       break;
     case 'durable':
       receiving.phase = 'landed';
+      findFile(state, receiving.identity.index)!.valueFiles = receiving.valueFiles;
       out.received = { meta: result.header.meta, from: receiving.from };
       break;
     case 'abandoned': {
       const isDamaged = result.failure.code === 'SNAPSHOT_DAMAGED';
-      answerSender(out, receiving, isDamaged ? 'damaged' : 'refused', 0);
+      answer(out, receiving, isDamaged ? 'damaged' : 'refused', 0);
       state.receiving = null;
       break;
     }
-    default:
-      break;
   }
 }
 
@@ -213,8 +212,8 @@ export function endIncoming(
     file.status = 'whole';
   } else if (file.isReplacement) file.status = 'found';
   else dropFile(state, out, file);
-  if (decision === 'rejected') answerSender(out, receiving, 'refused', 0);
-  else answerSender(out, receiving, 'installed', receiving.identity.fileBytes);
+  if (decision === 'rejected') answer(out, receiving, 'refused', 0);
+  else answer(out, receiving, 'installed', receiving.identity.fileBytes);
 }
 
 /** Drops an incoming snapshot and its temporary file when the sender times out. */
@@ -230,33 +229,19 @@ export function incomingDeadline({ receiving, incoming, config }: SnapshotsState
   return (receiving.heardAt + config.incomingIdleMs) as Millis;
 }
 
-function answer(out: SnapshotsOut, arrival: Arrival, verdict: Verdict, offset: number): void {
-  const { from, chunk } = arrival;
-  pushAnswer(out, { to: from, identity: chunk.identity, round: chunk.round, verdict, offset });
-}
-
-function answerSender(
+function answer(
   out: SnapshotsOut,
-  receiving: IncomingSnapshot,
+  about: Arrival | IncomingSnapshot,
   verdict: Verdict,
   offset: number,
 ): void {
-  const { from, identity, round } = receiving;
-  pushAnswer(out, { to: from, identity, round, verdict, offset });
-}
-
-function pushAnswer(
-  out: SnapshotsOut,
-  reply: {
-    readonly to: Member;
-    readonly identity: FileIdentity;
-    readonly round: number;
-    readonly verdict: Verdict;
-    readonly offset: number;
-  },
-): void {
-  const { to, identity, round, verdict, offset } = reply;
-  const { index, fileCrc } = identity;
-  const parts = encodeAnswer({ index, fileCrc, offset, round, verdict });
-  out.messages.push({ to, type: MESSAGE_TYPE.ANSWER, parts });
+  const { identity, round } = 'chunk' in about ? about.chunk : about;
+  const parts = encodeAnswer({
+    index: identity.index,
+    fileCrc: identity.fileCrc,
+    offset,
+    round,
+    verdict,
+  });
+  out.messages.push({ to: about.from, type: MESSAGE_TYPE.ANSWER, parts });
 }

@@ -28,7 +28,8 @@ export function beginSave(
     return;
   }
   state.save = { meta, valueFiles, contentBytes: 0, contentCrc: 0 };
-  beginTempFile(state.own, { index: meta.index, offset: headerBytesOf(meta), expected: null });
+  const writtenBytes = headerBytesOf(meta);
+  beginTempFile(state.own, { index: meta.index, writtenBytes, expected: null, importing: null });
 }
 
 export function saveBytes(state: SnapshotsState, bytes: Uint8Array): void {

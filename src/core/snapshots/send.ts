@@ -23,10 +23,11 @@
 import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import { type Millis, NEVER, type Term } from '../../base/units.ts';
+import { type Millis, NEVER } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
+import type { EventOf } from './event.ts';
 import type { FileHeader } from './file-format.ts';
 import { identityOf } from './files.ts';
 import { type Answer, encodeChunk, MESSAGE_TYPE } from './message.ts';
@@ -44,11 +45,7 @@ export const headerOf = ({ file }: Transfer): FileHeader | null =>
 export function askToSend(
   state: SnapshotsState,
   out: SnapshotsOut,
-  {
-    to,
-    term,
-    isHeard = true,
-  }: { readonly to: Member; readonly term: Term; readonly isHeard?: boolean },
+  { to, term, isHeard = true }: EventOf<'send'>,
   now: Millis,
 ): void {
   const newest = newestInstalled(state);
@@ -234,7 +231,9 @@ export function receiveAnswer(
   transfer.heardAt = now;
   transfer.resendAt = (now + transfer.resendMs) as Millis;
   if (answer.verdict === 'held') acceptThrough(state, transfer, answer.offset, now);
-  else if (answer.round === transfer.round) applyAnswer(state, out, transfer, answer, now);
+  else if (answer.round !== transfer.round) return;
+  else if (answer.verdict === 'wanted') rewind(state, transfer, answer.offset, now);
+  else abandonTransfer(state, out, transfer, now);
 }
 
 /** Acknowledges the bytes before `offset`. At the end of the file, every answer is progress. */
@@ -249,17 +248,6 @@ function acceptThrough(
   transfer.progressAt = now;
   if (offset > transfer.sentBytes) rewind(state, transfer, offset, now);
   else transfer.ackedBytes = offset;
-}
-
-function applyAnswer(
-  state: SnapshotsState,
-  out: SnapshotsOut,
-  transfer: Transfer,
-  answer: Answer,
-  now: Millis,
-): void {
-  if (answer.verdict === 'wanted') rewind(state, transfer, answer.offset, now);
-  else abandonTransfer(state, out, transfer, now);
 }
 
 function finish(
@@ -309,11 +297,7 @@ function resend(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, no
 }
 
 export function transferDeadline(state: SnapshotsState): Millis {
-  let at: Millis = NEVER;
-  for (const transfer of state.transfers) {
-    at = Math.min(at, nextDeadline(state, transfer)) as Millis;
-  }
-  return at;
+  return Math.min(NEVER, ...state.transfers.map((it) => nextDeadline(state, it))) as Millis;
 }
 
 function nextDeadline(state: SnapshotsState, transfer: Transfer): number {

@@ -27,8 +27,8 @@ import type {
   WriterKind,
 } from './work.ts';
 
-export interface SnapshotsConfig {
-  readonly group: GroupId;
+/** The size limits that a node can configure. */
+export interface SnapshotSizes {
   /** The size limit of one write. A single part may exceed it. */
   readonly writeBytesMax: number;
   /** Bytes that may wait for the disk in each writer. */
@@ -42,6 +42,10 @@ export interface SnapshotsConfig {
   readonly windowBytesMax: number;
   /** The limit of concurrent transfers. Others queue. */
   readonly sendsMax: number;
+}
+
+export interface SnapshotsConfig extends SnapshotSizes {
+  readonly group: GroupId;
   /** An unanswered chunk is sent again after this long. */
   readonly resendMs: number;
   /** A transfer without an answer for this long is abandoned. */
@@ -53,18 +57,6 @@ export interface SnapshotsConfig {
   /** An incoming snapshot without a chunk for this long is dropped. */
   readonly incomingIdleMs: number;
 }
-
-/** The size limits that a node can configure. */
-export type SnapshotSizes = Pick<
-  SnapshotsConfig,
-  | 'writeBytesMax'
-  | 'bufferBytesMax'
-  | 'unsyncedBytesMax'
-  | 'readBytesMax'
-  | 'chunkBytesMax'
-  | 'windowBytesMax'
-  | 'sendsMax'
->;
 
 const KIB = 1024;
 

@@ -17,7 +17,7 @@ import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { checkSnapshots } from './check.ts';
-import type { SnapshotsEvent } from './event.ts';
+import type { EventOf, SnapshotsEvent } from './event.ts';
 import { dropFile, listed, open, pin, release, removed, removeReleased } from './files.ts';
 import { beginLoad, loadRead } from './load.ts';
 import { decodeAnswer, decodeChunk, MESSAGE_TYPE } from './message.ts';
@@ -43,7 +43,6 @@ import {
 } from './send.ts';
 import { findFile, initSnapshots, type SnapshotsConfig, type SnapshotsState } from './state.ts';
 import { advanceWriter, onWriterCompletion } from './temp-file.ts';
-import type { FileWriter, TempFile } from './work.ts';
 
 export const snapshots: Core<SnapshotsConfig, SnapshotsState, SnapshotsEvent, SnapshotsOut> = {
   init: initSnapshots,
@@ -143,16 +142,11 @@ function dispatch(
 }
 
 /** Drops malformed messages. */
-function receive(
-  state: SnapshotsState,
-  event: Extract<SnapshotsEvent, { readonly kind: 'message' }>,
-  now: Millis,
-  out: SnapshotsOut,
-): void {
-  const { from, type, body, commitIndex, term } = event;
+function receive(state: SnapshotsState, event: EventOf<'message'>, now: Millis, out: SnapshotsOut) {
+  const { from, type, body } = event;
   if (type === MESSAGE_TYPE.CHUNK) {
     const chunk = decodeChunk(body);
-    if (chunk !== null) receiveChunk(state, out, { from, chunk, commitIndex, term }, now);
+    if (chunk !== null) receiveChunk(state, out, { ...event, chunk }, now);
   } else if (type === MESSAGE_TYPE.ANSWER) {
     const answer = decodeAnswer(body);
     if (answer !== null) receiveAnswer(state, out, { from, answer }, now);
@@ -176,9 +170,12 @@ function completed(
     case 'removal':
       removed(state, out, completion, pending.file);
       break;
-    case 'writer':
-      dispatchWriterResult(state, out, pending, completion);
+    case 'writer': {
+      const result = onWriterCompletion(state, pending, completion);
+      if (pending.writer.kind === 'own') onSaveResult(state, out, result);
+      else onIncomingResult(state, out, result);
       break;
+    }
     case 'load':
       loadRead(state, out, pending.load, completion);
       break;
@@ -188,16 +185,4 @@ function completed(
     default:
       unreachable(pending);
   }
-}
-
-function dispatchWriterResult(
-  state: SnapshotsState,
-  out: SnapshotsOut,
-  { writer, tempFile }: { readonly writer: FileWriter; readonly tempFile: TempFile | null },
-  completion: DiskCompletion,
-): void {
-  const result = onWriterCompletion(state, writer, tempFile, completion);
-  if (result.kind === 'none') return;
-  if (writer.kind === 'own') onSaveResult(state, out, result);
-  else onIncomingResult(state, out, result);
 }

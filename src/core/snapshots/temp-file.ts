@@ -4,8 +4,7 @@
  *   clear → create → write … → seal → sync → verify … → rename → sync-directory → durable
  *
  * 1. clear: removes the file of an earlier attempt, because `create` does not truncate.
- * 2. seal: writes a local snapshot's header after its content. An incoming file includes its
- *    header.
+ * 2. seal: writes the header after the content, unless the file has arrived with it and stays as it is.
  * 3. verify: reads the file back, bypassing the cache. The log below a snapshot gets discarded, so
  *    a misdirected write must show now, not at the next start.
  * 4. The rename follows the sync, and the report follows the directory sync. A crash keeps the old
@@ -17,16 +16,15 @@
  */
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Failure, failure } from '../../base/errors.ts';
-import type { LogIndex } from '../../base/units.ts';
 import type { DiskCompletion, DiskOperation } from '../disk.ts';
 import type { FileHeader } from './file-format.ts';
 import { identityOf, keepFile } from './files.ts';
-import { type FileIdentity, sameFile } from './message.ts';
+import { sameFile } from './message.ts';
 import { snapshotFile } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import { newScan, nextRead, takeRead } from './scan.ts';
 import { fail, isRenaming, type SnapshotsConfig, type SnapshotsState, submit } from './state.ts';
-import type { FileWriter, TempFile } from './work.ts';
+import type { FileWriter, Pending, TempFile } from './work.ts';
 
 /** The result of a disk completion, for save.ts or receive.ts. */
 export type TempFileResult =
@@ -41,25 +39,18 @@ const NO_RESULT: TempFileResult = { kind: 'none' };
 /** Starts a file in the writer. Any previous one must have been abandoned. */
 export function beginTempFile(
   writer: FileWriter,
-  begin: {
-    readonly index: LogIndex;
-    /** Where the first queued byte goes. */
-    readonly offset: number;
-    readonly expected: FileIdentity | null;
-  },
+  begin: Pick<TempFile, 'index' | 'writtenBytes' | 'expected' | 'importing'>,
 ): void {
   assert(writer.tempFile === null, 'internal', 'two files in one writer');
   writer.tempFile = {
-    index: begin.index,
+    ...begin,
     stage: 'clear',
     queue: [],
     queuedBytes: 0,
     writingBytes: 0,
-    writtenBytes: begin.offset,
     unsyncedBytes: 0,
     isComplete: false,
     isSynced: false,
-    expected: begin.expected,
     header: null,
     scan: null,
   };
@@ -86,7 +77,7 @@ export function advanceWriter(state: SnapshotsState, out: SnapshotsOut, writer: 
   const operation = tempFile === null ? clear(writer) : nextOperation(state, writer, tempFile);
   if (operation === null) return;
   writer.isBusy = true;
-  submit(state, out, operation, { kind: 'writer', writer, tempFile });
+  submit(state, out, operation, { kind: 'writer', writer, tempFile, operation });
 }
 
 function clear(writer: FileWriter): DiskOperation | null {
@@ -132,6 +123,8 @@ function nextWrite(
   writer: FileWriter,
   tempFile: TempFile,
 ): DiskOperation | null {
+  const step = tempFile.importing?.step;
+  if (step?.done === false) return step.value === 'more' ? null : step.value;
   if (tempFile.queue.length === 0) {
     if (!tempFile.isComplete) return null;
     tempFile.stage = tempFile.header === null ? 'sync' : 'seal';
@@ -142,6 +135,29 @@ function nextWrite(
   const sync = tempFile.unsyncedBytes + tempFile.writingBytes >= state.config.unsyncedBytesMax;
   tempFile.unsyncedBytes = sync ? 0 : tempFile.unsyncedBytes + tempFile.writingBytes;
   return { kind: 'write', file: writer.file, offset: tempFile.writtenBytes, parts, sync };
+}
+
+/** Gives the import the queued bytes that it asks for. */
+export function feedImport(writer: FileWriter): TempFileResult {
+  const tempFile = writer.tempFile!;
+  const importing = tempFile.importing!;
+  if (importing.step.value !== 'more' && !importing.step.done) return NO_RESULT;
+  while (importing.step.value === 'more' && tempFile.queue.length > 0) {
+    const bytes = tempFile.queue.shift()!;
+    tempFile.queuedBytes -= bytes.length;
+    tempFile.writtenBytes += bytes.length;
+    importing.step = importing.steps.next({ ticket: 0, code: 'OK', bytes, files: [] });
+  }
+  const { done, value: header } = importing.step;
+  if (done && header === null) return mismatch(writer);
+  if (done) [tempFile.header, tempFile.expected] = [header, identityOf(header!)];
+  return { kind: 'written' };
+}
+
+function mismatch(writer: FileWriter, reason?: Failure): TempFileResult {
+  writer.tempFile = null;
+  reason ??= failure('SNAPSHOT_DAMAGED', `${writer.file} is not the expected snapshot`);
+  return { kind: 'abandoned', failure: reason };
 }
 
 /** A local snapshot arrives in small slices. Collecting them saves a write and a turn for each. */
@@ -185,14 +201,12 @@ function rename(
 /** Handles the completion of the writer's disk operation. */
 export function onWriterCompletion(
   state: SnapshotsState,
-  writer: FileWriter,
-  tempFile: TempFile | null,
+  { writer, tempFile, operation }: Extract<Pending, { readonly kind: 'writer' }>,
   completion: DiskCompletion,
 ): TempFileResult {
   writer.isBusy = false;
-  const stage = tempFile?.stage ?? 'clear';
-  if (isFatal(stage, completion)) {
-    fail(state, `${completion.code} in ${stage} of ${writer.file}`);
+  if (isFatal(operation, completion)) {
+    fail(state, `${completion.code} in ${tempFile?.stage ?? 'clear'} of ${writer.file}`);
     return NO_RESULT;
   }
   if (tempFile === null || writer.tempFile !== tempFile) return NO_RESULT;
@@ -203,10 +217,10 @@ export function onWriterCompletion(
   return nextStage(state, writer, tempFile, completion);
 }
 
-function isFatal(stage: TempFile['stage'], { code }: DiskCompletion): boolean {
-  if (code === 'OK' || stage === 'verify') return false;
-  if (stage === 'sync' || stage === 'sync-directory') return true;
-  if (stage === 'clear' && code === 'ENOENT') return false;
+function isFatal({ kind }: DiskOperation, { code }: DiskCompletion): boolean {
+  if (code === 'OK' || kind === 'read') return false;
+  if (kind === 'sync' || kind === 'sync-directory') return true;
+  if (kind === 'remove' && code === 'ENOENT') return false;
   return code !== 'ENOSPC';
 }
 
@@ -223,6 +237,10 @@ function nextStage(
       tempFile.stage = 'write';
       return NO_RESULT;
     case 'write':
+      if (tempFile.importing !== null) {
+        tempFile.importing.step = tempFile.importing.steps.next(completion);
+        return feedImport(writer);
+      }
       tempFile.writtenBytes += tempFile.writingBytes;
       tempFile.queuedBytes -= tempFile.writingBytes;
       tempFile.writingBytes = 0;
@@ -266,12 +284,7 @@ function verified(
     tempFile.stage = 'rename';
     return NO_RESULT;
   }
-  writer.tempFile = null;
-  const reason =
-    step.kind === 'failed'
-      ? step.failure
-      : failure('SNAPSHOT_DAMAGED', `${writer.file} is not the expected snapshot`);
-  return { kind: 'abandoned', failure: reason };
+  return mismatch(writer, step.kind === 'failed' ? step.failure : undefined);
 }
 
 function finishTempFile(

@@ -1,5 +1,6 @@
 /** Types for snapshot files and running work: temporary files, loads and transfers. */
 import type { LogIndex, Millis, Term } from '../../base/units.ts';
+import type { DiskCompletion, DiskOperation } from '../disk.ts';
 import type { Member, SnapshotMeta } from '../types.ts';
 import type { FileHeader } from './file-format.ts';
 import type { FileIdentity } from './message.ts';
@@ -23,8 +24,10 @@ export interface SnapshotFile {
   /** The numbers of the value files that its stubs name. Null: they are not known. */
   valueFiles: ReadonlySet<number> | null;
   /** Only with stubs: its export, which keeps the file. */
-  exported: FullFile | 'planning' | null;
+  exported: Export | null;
 }
+
+export type Export = FullFile | 'planning';
 
 /** A snapshot file with all values, which others can use. An export is one that lies nowhere. */
 export interface FullFile {
@@ -63,10 +66,21 @@ export interface TempFile {
   isSynced: boolean;
   /** The identity to verify: computed for a local file, announced for an incoming one. */
   expected: FileIdentity | null;
-  /** A local file's header, written after the content; null for an incoming file. */
+  /** It is written after the content. Null: the file is written as it arrives. */
   header: FileHeader | null;
   scan: Scan | null;
+  /** With an import, `writtenBytes` counts the bytes that it has taken. */
+  importing: { readonly steps: ImportSteps; step: ReturnType<ImportSteps['next']> } | null;
 }
+
+/**
+ * Writes an arriving file with stubs. It yields disk operations, or asks for the file's next bytes,
+ * which it gets as if it had read them. It returns the header to write, or null after damage.
+ */
+export type ImportSteps = Generator<DiskOperation | 'more', FileHeader | null, DiskCompletion>;
+
+/** Null: the file is written as it is. An import adds the value files that it writes to the set. */
+export type BeginImport = (file: FileIdentity, valueFiles: Set<number>) => ImportSteps | null;
 
 /** Writes one temporary file at a time: the node's own snapshot, or one that a peer sends. */
 export interface FileWriter {
@@ -128,6 +142,7 @@ export interface Transfer {
 export interface IncomingSnapshot {
   readonly from: Member;
   readonly identity: FileIdentity;
+  readonly valueFiles: ReadonlySet<number>;
   leaderTerm: Term;
   phase: 'arriving' | 'landed';
   /** Bytes accepted, whether written or queued. */
@@ -146,7 +161,12 @@ export interface IncomingSnapshot {
 export type Pending =
   | { readonly kind: 'list'; readonly mark: LogIndex }
   | { readonly kind: 'removal'; readonly file: string }
-  | { readonly kind: 'writer'; readonly writer: FileWriter; readonly tempFile: TempFile | null }
+  | {
+      readonly kind: 'writer';
+      readonly writer: FileWriter;
+      readonly tempFile: TempFile | null;
+      readonly operation: DiskOperation;
+    }
   | { readonly kind: 'load'; readonly load: Load }
   | {
       readonly kind: 'send';

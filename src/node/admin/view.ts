@@ -14,7 +14,7 @@ import type { WatchFields } from '../watch/view.ts';
 
 export type AdminView = Pick<SharedFields, 'placement'> &
   Pick<EntriesFields, 'entries'> &
-  Pick<SnapshotsFields, 'loading' | 'snapshotsOut'> &
+  Pick<SnapshotsFields, 'loading'> &
   Pick<PubsubFields, 'pubsub'> &
   Pick<WatchFields, 'watch'> &
   Pick<WaitersFields, 'waiters'> &

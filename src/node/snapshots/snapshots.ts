@@ -16,9 +16,10 @@ import { configurationAt } from '../../core/raft/configurations.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { isFromAbandonedHistory } from '../../core/raft/quarantine.ts';
 import type { SnapshotsEvent } from '../../core/snapshots/event.ts';
-import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/snapshots/out.ts';
+import { type LoadEnd, newSnapshotsOut, type SnapshotsOut } from '../../core/snapshots/out.ts';
 import { findFile, isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
+import type { BeginImport } from '../../core/snapshots/work.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { failNode, findGroup, wake } from '../common.ts';
 import { noteSnapshot } from '../feeds/entries.ts';
@@ -30,6 +31,7 @@ import { afterJob, stepStore } from '../requests/store-jobs.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
+import { importSnapshot, keptBytesOf } from './import.ts';
 import {
   abortInstall,
   adoptState,
@@ -103,8 +105,7 @@ function stepMachine(
   files: SnapshotsState,
   event: SnapshotsEvent,
 ): SnapshotsOut {
-  const out = node.snapshotsOut;
-  clearSnapshotsOut(out);
+  const out = newSnapshotsOut();
   snapshots.step(files, event, node.now, out);
   node.diskRouter.submit('snapshots', files.config.group, out.submissions);
   if (out.failed !== null) failNode(node, out.failed);
@@ -262,7 +263,12 @@ export function receiveSnapshotMessage(
   // A rebuilding group accepts any snapshot that its log continues from, even an old one.
   const isRebuilding = group.rebuild !== null;
   const commitIndex = isRebuilding ? logIndex(neededIndex(group) - 1) : group.raft.commitIndex;
-  stepFiles(node, group, { kind: 'message', from, type: view.type, body, commitIndex, term });
+  const beginImport: BeginImport = (file, valueFiles) =>
+    file.fileBytes > keptBytesOf(node) && group.store.slab.cold.readNow !== null
+      ? importSnapshot(node, group, file, valueFiles)
+      : null;
+  const { type } = view;
+  stepFiles(node, group, { kind: 'message', from, type, body, commitIndex, term, beginImport });
 }
 
 /** Each turn: sends requested snapshots, releases old files, and saves one slice. */

@@ -1,7 +1,6 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Failure } from '../../base/errors.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import type { SnapshotsOut } from '../../core/snapshots/out.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { RecoveredGroup } from '../../core/types.ts';
 import type { PhaseView, SharedFields } from '../common.ts';
@@ -23,7 +22,6 @@ export interface Loading {
 export interface SnapshotsFields {
   /** Groups whose snapshot is still being read at boot. */
   loading: Loading[];
-  readonly snapshotsOut: SnapshotsOut;
 }
 
 /** What it takes to step a group's snapshot files, which may install a state. */

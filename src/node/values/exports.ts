@@ -51,13 +51,13 @@ function* keepExported(
     files.files.includes(file) && file.status === 'whole' && !store.slab.cold.isClosing;
   const isRead = (): boolean =>
     files.pins.includes(file.index) || files.transfers.some((it) => it.isHeard && it.file === file);
+  let isDamaged = false;
   const onDamage = (name: string): void => {
     for (const each of store.slab.cold.files.values())
       if (each.name === name) replica.suspects.add(each);
     replica.exportAt = node.now + RETRY_MS;
     isDamaged = true;
   };
-  let isDamaged = false;
   stepFiles(node, group, { kind: 'exported', file, exported: 'planning' });
   const exported = yield* plan(node, file, isCurrent, onDamage);
   if (exported !== null) stepFiles(node, group, { kind: 'exported', file, exported });

@@ -70,15 +70,13 @@ function* remove(replica: Replica, files: readonly ValueFile[]): Steps {
   replica.isRemoving = false;
 }
 
-/** A full snapshot from a leader counts as garbage too, once its values are in files. */
 function isSnapshotWorthwhile(node: ValuesView, replica: Replica, dead: Set<ValueFile>): boolean {
   const { store, files } = replica;
   const newest = newestInstalled(files);
   // A snapshot of the same index would replace the file under its reader.
   if (newest === null || isSaving(files) || isBeingRead(files, newest)) return false;
   const costBytes = storedBytes(store);
-  const isFull = newest.header?.hasStubs === false && store.slab.cold.stubs > store.slab.cold.lost;
-  let bytes = isFull ? Math.max(0, newest.header!.fileBytes - costBytes) : 0;
+  let bytes = 0;
   for (const file of dead) if (newest.valueFiles?.has(file.number) === true) bytes += file.bytes;
   const isShort = node.space.level !== 'ample';
   return bytes >= Math.max(node.config.valueFileBytes / 8, isShort ? 0 : costBytes / 2);

@@ -11,7 +11,6 @@
  *    rests for some time that grows with the lap's work.
  */
 
-import { crc32c } from '../../base/crc32c.ts';
 import { Batch, gather } from '../../core/engine/cold/spill.ts';
 import { maySpill } from '../../core/engine/state.ts';
 import { hotBytes } from '../../core/engine/totals.ts';
@@ -96,7 +95,9 @@ function* carry(node: ValuesView, replica: Replica, batch: Batch): Steps {
   replica.sealed.add(batch);
   values.batches++;
   values.leavingBytes += batch.leavingBytes;
-  const isDurable = yield* write(replica, batch);
+  const isDurable = yield* batch.write(() => {
+    if (replica.appending === batch.file) replica.isCreated = true;
+  });
   if (!isDurable) {
     values.retryAt = node.now + RETRY_MS;
     if (replica.appending === batch.file) replica.appending = null;
@@ -110,21 +111,4 @@ function* carry(node: ValuesView, replica: Replica, batch: Batch): Steps {
   replica.sealed.delete(batch);
   values.batches--;
   values.leavingBytes -= batch.leavingBytes;
-}
-
-/** Returns whether the batch is on the disk. */
-function* write(replica: Replica, batch: Batch): Steps<boolean> {
-  const { offset } = batch;
-  const file = batch.file.name;
-  const bytes = batch.seal();
-  if (offset === 0) {
-    if ((yield { kind: 'create', file, bytes: 0 }).code !== 'OK') return false;
-    if ((yield { kind: 'sync-directory' }).code !== 'OK') return false;
-    if (replica.appending === batch.file) replica.isCreated = true;
-  }
-  const { code } = yield { kind: 'write', file, offset, parts: [bytes], sync: true };
-  if (code !== 'OK') return false;
-  const copy = (yield { kind: 'read', file, offset, length: bytes.length, fresh: true }).bytes;
-  const isWhole = copy.length === bytes.length;
-  return isWhole && crc32c(copy, 0, copy.length) === crc32c(bytes, 0, bytes.length);
 }

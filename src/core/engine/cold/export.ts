@@ -14,8 +14,8 @@ import { crc32c, joinCrc32c } from '../../../base/crc32c.ts';
 import { grown } from '../../../base/lists.ts';
 import { BlockCutter } from '../snapshot/block-cutter.ts';
 import { BLOCK_HEADER_BYTES, BLOCK_KIND, type BlockHeader, BlockSink } from '../snapshot/format.ts';
-import { crcOfFullItem, readItem, readStubItem } from '../snapshot/items.ts';
-import { newRecordView, type RecordView } from '../table/record.ts';
+import { copyItems, crcOfFullItem, readStubItem } from '../snapshot/items.ts';
+import type { RecordView } from '../table/record.ts';
 import { FRAME_BYTES, LOST_FILE, type Place, storedBytesOf, valueFileName } from './file-format.ts';
 
 /** Offsets and lengths within a window fit 16 bits, as multiples of 8. */
@@ -105,19 +105,12 @@ const endOf = (items: Uint32Array, n: number, lastEnd: number): number =>
 
 /** Copies a block's body without its stubs, which go to `windows`. False: it is malformed. */
 function copyHot(body: Uint8Array, sink: BlockSink, windows: Windows | null): boolean {
-  const item = newRecordView();
-  let keptAt = 0;
-  for (let at = 0, end = 0; sink.kind === BLOCK_KIND.RECORDS && at < body.length; at = end) {
-    end = readItem(body, at, body.length, item);
-    if (end < 0) return false;
+  return copyItems(body, sink, (item, at) => {
     const place = item.isCold ? readStubItem(item).place : null;
-    if (place === null || place.file === LOST_FILE) continue;
+    if (place === null || place.file === LOST_FILE) return false;
     windows?.add(place, item, crcOfFullItem(item, at));
-    sink.append(body, keptAt, at);
-    keptAt = end;
-  }
-  sink.append(body, keptAt, body.length);
-  return true;
+    return true;
+  });
 }
 
 class Windows {

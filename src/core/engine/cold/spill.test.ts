@@ -53,6 +53,19 @@ test('the largest value leaves and comes back whole', () => {
   expect(store.cold.stubs).toBe(0);
 });
 
+test('an export has values that are longer than its windows, and none of the garbage between them', () => {
+  const store = new ColdReplica();
+  const sizes = [301, 2 ** 19, 302, 2 ** 19 - 40, 303, 304, 5 * 2 ** 20, 305];
+  for (const [n, bytes] of sizes.entries()) store.replica.one(put(`k${n}`, text(bytes)));
+  store.spill();
+  store.replica.one(keyed(OPERATION.DELETE, 'k4'));
+  const copy = new Replica();
+  expect(copy.load(store.export(store.replica.snapshot(), 2 ** 20) as Uint8Array).failed).toBe(
+    null,
+  );
+  for (const n of [1, 5, 6]) expect(copy.get(`k${n}`).value === text(sizes[n]!)).toBe(true);
+});
+
 test('commands that need only the head of a record read no value', () => {
   const { replica, cold } = filled();
   reply(

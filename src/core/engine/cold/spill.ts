@@ -12,9 +12,11 @@
  * 4. Pages, leases, the catalog, scripts and etcd's keys stay in memory.
  */
 import { getU16, getU32 } from '../../../base/bytes.ts';
+import { crc32c } from '../../../base/crc32c.ts';
 import { SINCE } from '../../capabilities.ts';
 import { EMPTY } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import type { DiskCompletion, DiskOperation } from '../../disk.ts';
 import { DATABASES, PAGES } from '../../types.ts';
 import { BODY_BYTES, META_ID, PAGE, PAGE_BYTES, TRIM_BYTES } from '../collections/page.ts';
 import { skeletonOf } from '../collections/typed-value.ts';
@@ -68,9 +70,14 @@ export class Batch {
   }
 
   add(table: Table, record: RecordView): Place {
-    const place = { file: this.file.number, offset: this.offset + this.bytes };
-    putStored(this.#sink, record, table.database, place);
     this.#tables.push(table);
+    return this.put(table.database, record);
+  }
+
+  /** Adds a record that no table has. Such a batch is not adopted. */
+  put(database: number, record: RecordView): Place {
+    const place = { file: this.file.number, offset: this.offset + this.bytes };
+    putStored(this.#sink, record, database, place);
     return place;
   }
 
@@ -79,6 +86,21 @@ export class Batch {
     this.#sink.reserve(-this.bytes & (BATCH_ALIGN_BYTES - 1));
     this.file.bytes += this.bytes;
     return this.#sink.bytes.subarray(BLOCK_HEADER_BYTES, this.#sink.used);
+  }
+
+  /** Seals it, and yields the disk's work. Returns whether it is durable, and reads back as it was written. */
+  *write(onCreated?: () => void): Generator<DiskOperation, boolean, DiskCompletion> {
+    const [{ offset }, file, bytes] = [this, this.file.name, this.seal()];
+    if (offset === 0) {
+      if ((yield { kind: 'create', file, bytes: 0 }).code !== 'OK') return false;
+      if ((yield { kind: 'sync-directory' }).code !== 'OK') return false;
+      onCreated?.();
+    }
+    const { code } = yield { kind: 'write', file, offset, parts: [bytes], sync: true };
+    if (code !== 'OK') return false;
+    const copy = (yield { kind: 'read', file, offset, length: bytes.length, fresh: true }).bytes;
+    const isWhole = copy.length === bytes.length;
+    return isWhole && crc32c(copy, 0, copy.length) === crc32c(bytes, 0, bytes.length);
   }
 
   get isAdopted(): boolean {
@@ -114,10 +136,11 @@ export class Batch {
 export const stubFor = (slab: Slab, record: RecordView, place: Place): number =>
   newStub(slab, record, place, record.isTyped ? skeletonOf(record.bytes, record.valueAt) : EMPTY);
 
-const isForValues = ({ database }: Table): boolean => database < DATABASES || database === PAGES;
+const isForValues = ({ database }: Pick<Table, 'database'>): boolean =>
+  database < DATABASES || database === PAGES;
 
 /** Rule 4, for a record that has its value. */
-export const mayLeave = (table: Table, record: RecordView): boolean =>
+export const mayLeave = (table: Pick<Table, 'database' | 'level'>, record: RecordView): boolean =>
   table.level >= SINCE.valueFiles && isForValues(table) && !mustStay(record);
 
 /** The tables whose values may leave. A load comes first, because it is about to replace the others. */

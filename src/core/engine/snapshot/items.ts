@@ -23,7 +23,7 @@
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c, joinCrc32c } from '../../../base/crc32c.ts';
-import { CELL_PART_BYTES_MAX, type Span } from '../../commands/collection.ts';
+import { CELL_PART_BYTES_MAX, EMPTY, type Span } from '../../commands/collection.ts';
 import {
   PAGES,
   SESSION_RESULT_BYTES_MAX,
@@ -31,17 +31,21 @@ import {
   STORED_KEY_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from '../../types.ts';
+import type { Place } from '../cold/file-format.ts';
+import { skeletonOf } from '../collections/typed-value.ts';
 import type { Session, SessionFields } from '../sessions/sessions.ts';
 import { type CachedResult, NO_VALUE } from '../sessions/window.ts';
 import {
   copyKeyAndValue,
   FILE_BITS,
   NO_DEADLINE,
+  newRecordView,
   PLACE_BYTES,
   type RecordView,
+  STUB,
   skeletonBytesOf,
 } from '../table/record.ts';
-import { areSafe, type BlockSink } from './format.ts';
+import { areSafe, BLOCK_KIND, type BlockSink } from './format.ts';
 
 const HAS_DEADLINE = 0x8000_0000;
 const TYPED = 0x4000_0000;
@@ -79,6 +83,37 @@ export function putRecord(sink: BlockSink, record: RecordView, database: number)
   putU32(bytes, valueAt, record.valueBytes);
   putU32(bytes, valueAt + 4, record.valueCrc);
   copyBytes(bytes, valueAt + 8, record.bytes, record.valueAt - PLACE_BYTES, valueBytes - 8);
+}
+
+/** Writes the stub for the item at `at`, which `item` has decoded. Its value now lies at that place. */
+export function putStub(sink: BlockSink, item: RecordView, at: number, { file, offset }: Place) {
+  const skeleton = item.isTyped ? skeletonOf(item.bytes, item.valueAt) : EMPTY;
+  const to = sink.reserve(item.valueAt - at + STUB_BYTES + skeleton.bytes);
+  const [{ bytes }, valueAt] = [sink, to + item.valueAt - at];
+  copyBytes(bytes, to, item.bytes, at, item.valueAt - at);
+  putU32(bytes, to, getU32(bytes, to) + IS_STUB);
+  putU32(bytes, to + 4, getU32(bytes, to + 4) - item.valueBytes + STUB_BYTES + skeleton.bytes);
+  putU32(bytes, valueAt, item.valueBytes);
+  putU32(bytes, valueAt + 4, item.valueCrc);
+  putU32(bytes, valueAt + 8, (file | ((item.valueBytes & STUB) << 8)) >>> 0);
+  putU32(bytes, valueAt + 12, offset);
+  copyBytes(bytes, valueAt + STUB_BYTES, skeleton.source, skeleton.at, skeleton.bytes);
+}
+
+/** Copies a block's body, without the records that `takes` has taken. False: it is malformed. */
+export function copyItems(
+  body: Uint8Array,
+  sink: BlockSink,
+  takes: (item: RecordView, at: number, sink: BlockSink) => boolean,
+): boolean {
+  const item = newRecordView();
+  if (sink.kind !== BLOCK_KIND.RECORDS) sink.append(body, 0, body.length);
+  for (let at = 0, end = 0; sink.kind === BLOCK_KIND.RECORDS && at < body.length; at = end) {
+    end = readItem(body, at, body.length, item);
+    if (end < 0) return false;
+    if (!takes(item, at, sink)) sink.append(body, at, end);
+  }
+  return true;
 }
 
 /** After `readItem` of a stub: gives `record` the length and the CRC of the value that it stands for. */

@@ -16,7 +16,7 @@ import type { SnapshotsEvent } from '../event.ts';
 import { makeHeader } from '../file-format.ts';
 import { identityOf } from '../files.ts';
 import type { FileIdentity } from '../message.ts';
-import { clearSnapshotsOut, type LoadEnd, newSnapshotsOut, type SnapshotsOut } from '../out.ts';
+import { type LoadEnd, newSnapshotsOut, type SnapshotsOut } from '../out.ts';
 import {
   defaultSnapshotsConfig,
   type SnapshotsConfig,
@@ -98,7 +98,7 @@ export class TestNode {
 
   step(event: SnapshotsEvent): void {
     const { out } = this;
-    clearSnapshotsOut(out);
+    Object.assign(out, newSnapshotsOut());
     snapshots.step(this.state, event, this.now, out);
     snapshots.check(this.state);
     this.disk.submit(out.submissions);

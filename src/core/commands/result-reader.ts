@@ -98,6 +98,15 @@ export class Rows {
     return this.number();
   }
 
+  /** Moves past the next reply, which is a bulk string or a null, and returns a view of its bytes. */
+  nextBulk(): Uint8Array | null {
+    const isBulk = this.source[this.at] === KIND.BULK;
+    const length = this.nextInteger();
+    if (!isBulk || length < 0) return null;
+    this.at += length + 2;
+    return this.source.subarray(this.at - length - 2, this.at - 2);
+  }
+
   /** Starts a result without rows. */
   beginEmpty(): void {
     this.#lane = null;
@@ -136,4 +145,12 @@ export class Rows {
     }
     return value;
   }
+}
+
+/** A reader that stands at offset `at` of encoded replies. By default that is the first reply of a result. */
+export function repliesIn(bytes: Uint8Array, at = RESULT_HEAD_BYTES): Rows {
+  const reader = new Rows();
+  reader.beginRows(bytes, bytes.length);
+  reader.at = at;
+  return reader;
 }

@@ -12,15 +12,14 @@
 import { putU32, putU64 } from '../../base/bytes.ts';
 import { type LogIndex, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { encodeCommandList } from '../../core/commands/payload.ts';
-import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import {
-  cutIntoParts,
+  decodeSettled,
+  encodeSettlement,
+  type Settlement,
   TICKET_BYTES,
   TICKETS_MAX,
   wasFlushed,
 } from '../../core/features/redelivery/public.ts';
-import { RespReader, textOf } from '../../core/protocol/resp/client.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import { execute, sendsAtOnce } from '../forwarding/to-leader.ts';
@@ -34,7 +33,11 @@ export const CONFIRM_DELAY_MS = 50;
 /** Further returns are left to the leader. Clients can cause any number while the group refuses pops. */
 const RETURNS_MAX = 262_144;
 
-type Verb = 'RELEASE' | 'CONFIRM' | 'RENEW' | 'COPY' | 'RETURN';
+/** The request in flight, and the pops whose tickets are in each of its lists. */
+interface Sent {
+  readonly settlement: Settlement;
+  readonly pops: Readonly<Record<keyof Settlement, readonly Pop[]>>;
+}
 
 export function settlementsOf(node: RedeliveryView, route: Route): Settlements {
   const { settlements } = node.redelivery;
@@ -62,7 +65,7 @@ export class Settlements implements Requester {
   readonly #renewals = new Set<Pop>();
   /** The pops whose copies the store must hold again. */
   readonly #restores = new Set<Pop>();
-  #sent: Readonly<Record<Verb, readonly Pop[]>> | null = null;
+  #sent: Sent | null = null;
   /** The number of the request in flight. */
   #slot = 0;
   #pausedUntil = 0;
@@ -129,13 +132,13 @@ export class Settlements implements Requester {
     redelivery.dueAt = Math.min(redelivery.dueAt, this.sendAt);
   }
 
-  /** Call it when a pop goes to the group in this turn (rule 2). */
+  /** Call it when a pop goes to the group in this turn. Confirmations that are nearly due then join its entry. */
   joinPop(): void {
     const { now } = this.#node;
     if (this.#wantedAt - now <= CONFIRM_DELAY_MS / 2) this.sendBy(now);
   }
 
-  /** Call it at `sendAt`. */
+  /** Sends the next request, if there is anything to settle. Call it at `sendAt`. */
   send(): void {
     const [node, route] = [this.#node, this.#route];
     this.sendAt = NEVER;
@@ -146,26 +149,26 @@ export class Settlements implements Requester {
       return;
     }
     const confirms = firstOf(this.#confirms);
-    this.#sent = {
-      RELEASE: confirms.filter(({ copy }) => copy !== 'none'),
-      CONFIRM: confirms.filter(({ copy }) => copy === 'none'),
-      RENEW: firstOf(this.#renewals),
-      COPY: this.#nextRestore(),
-      RETURN: firstOf(this.#returns),
+    const pops = {
+      release: confirms.filter(({ copy }) => copy !== 'none'),
+      confirm: confirms.filter(({ copy }) => copy === 'none'),
+      renew: firstOf(this.#renewals),
+      restore: this.#nextRestore(),
+      giveBack: firstOf(this.#returns),
     };
-    const partsFor = (verb: string, [pop]: readonly Pop[]): Uint8Array[] =>
-      verb === 'COPY' ? cutIntoParts(node.redelivery.copies.find(pop!)!) : [];
-    const commands = Object.entries(this.#sent)
-      .filter(([, pops]) => pops.length > 0)
-      .map(([verb, pops]) => ({
-        words: ['REDELIVER', verb, this.#ticketsOf(pops), ...partsFor(verb, pops)],
-      }));
-    if (commands.length === 0) {
-      this.#sent = null;
-      return;
-    }
+    const copy = pops.restore.length === 0 ? null : node.redelivery.copies.find(pops.restore[0]!);
+    const settlement = {
+      release: this.#ticketsOf(pops.release),
+      confirm: this.#ticketsOf(pops.confirm),
+      renew: this.#ticketsOf(pops.renew),
+      restore: copy && { ticket: this.#ticketsOf(pops.restore), copy },
+      giveBack: this.#ticketsOf(pops.giveBack),
+    };
+    const value = encodeSettlement(settlement);
+    if (value === null) return;
+    this.#sent = { settlement, pops };
     const operation = OPERATION.COMMANDS;
-    const source = encodeCommand({ operation, value: encodeCommandList(commands) });
+    const source = encodeCommand({ operation, value });
     const bytes = { source, at: 0, bytes: source.length };
     execute(node, route, { requester: this, slot: ++this.#slot, operation, ...bytes });
   }
@@ -180,7 +183,7 @@ export class Settlements implements Requester {
     return [];
   }
 
-  /** A node that lacks the group's replica does not see its flushes. */
+  /** Whether the copy's database was flushed after the pop. A node that lacks the group's replica cannot tell. */
   #wasFlushed(copy: Uint8Array): boolean {
     const store = this.#route.replica?.store;
     return store !== undefined && wasFlushed(store, copy);
@@ -191,7 +194,7 @@ export class Settlements implements Requester {
     this.#node.redelivery.copies.delete(pop);
   }
 
-  /** `bytes` is null if the store has given out no copy. */
+  /** Ends a released pop, and keeps its copy. `bytes` is null if the store has given out no copy. */
   #released(pop: Pop, bytes: Uint8Array | null): void {
     this.end(pop);
     if (bytes === null || pop.copy === 'none') return;
@@ -229,20 +232,19 @@ export class Settlements implements Requester {
       this.#pause(config.redeliverMs / 10);
       return;
     }
-    const { RELEASE, CONFIRM, RENEW, COPY, RETURN } = this.#sent!;
+    const { settlement, pops } = this.#sent!;
     this.#sent = null;
-    const replies = new RespReader().receive(lane.value(row).subarray(RESULT_HEAD_BYTES));
-    for (const [at, pop] of RELEASE.entries())
-      this.#released(pop, replies[0]!.items[at]?.value ?? null);
-    for (const pop of CONFIRM) this.end(pop);
-    for (const pop of RENEW) this.#renewals.delete(pop);
-    if (textOf(replies.at(-1)!) === '0') for (const pop of RETURN) this.end(pop);
-    for (const pop of COPY) {
+    const { copies, areAllReturned } = decodeSettled(settlement, lane.value(row));
+    for (const [at, pop] of pops.release.entries()) this.#released(pop, copies[at] ?? null);
+    for (const pop of pops.confirm) this.end(pop);
+    for (const pop of pops.renew) this.#renewals.delete(pop);
+    if (areAllReturned) for (const pop of pops.giveBack) this.end(pop);
+    for (const pop of pops.restore) {
       this.#endRestore(pop);
       this.giveBack(pop);
     }
     const waiting = this.#returns.size + this.#renewals.size + this.#restores.size;
-    const hasMore = RELEASE.length + CONFIRM.length === TICKETS_MAX || waiting > 0;
+    const hasMore = pops.release.length + pops.confirm.length === TICKETS_MAX || waiting > 0;
     this.sendBy(hasMore ? now : NEVER);
   }
 

@@ -44,7 +44,7 @@ const LINE_WORK = 4 * WORK.KEY;
 /** What a request costs more than GET and PUT, which have a fast path. */
 export const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
-/** A connection may have so many short listings open. Keys may be long or have expired, so it is not more. */
+/** The most short listings that a connection may have unanswered. It is low, because their keys may be long or expired. */
 const OPEN_LISTINGS_MAX = 8;
 
 /** The work of a command that spans keys, or is slow. Only a short SCAN and a SHALLOW one are likely cheap. */
@@ -77,13 +77,13 @@ const SCRIPT_WORDS_MAX = 16;
  * lets about 200 short appends of one connection share an entry.
  */
 const EDIT_WORK = 14 * WORK.KEY;
-/** Smaller entries slow a pipeline down, which pays only if another client has sent a request so lately. */
+/** EDIT_WORK slows a pipeline down, so it applies only if another client has sent a request within this time. */
 const SHARED_MS = 100;
 /** The work for one byte of a JSON text with short strings and numbers. */
 const DOCUMENT_BYTE_WORK = 2 * WORK.STEP;
 
 const ADDED_CELL_WORK = WORK.KEY;
-/** So many cells without large values cost about as much as their key. */
+/** This many cells without large values cost about as much as their key. */
 const FEW_CELLS = 16;
 /**
  * A command may or may not return a collection's outsized cell. This share of its bytes keeps a turn's
@@ -226,7 +226,7 @@ export class Estimator {
     return 0;
   }
 
-  /** A large value is edited in its place, and its checksum is extended over the new bytes. */
+  /** The work of an append. A large value is edited in place, so only a cold one costs its size. */
   #append(node: RequestsView, key: KeyName, bytes: number): number {
     this.sizes.noteAppend(node, key, bytes);
     const coldBytes = this.sizes.coldSizeOf(node, key);
@@ -244,7 +244,7 @@ export class Estimator {
     return gained;
   }
 
-  /** A source may have to be compiled, and a word becomes a Lua string or is looked up. */
+  /** The work of a command on scripts. Its source may have to be compiled, and each word becomes a Lua string. */
   #scriptWork(node: RequestsView, command: Command, args: Arguments): number {
     if ((command.flags & COMMAND.SCRIPT) === 0)
       return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
@@ -289,13 +289,13 @@ export class Estimator {
     return Math.min(ADDED_CELL_WORK * this.#cellsToCopy(node, key, count) + bytes, WORK_MAX);
   }
 
-  /** Copying is so slow that the estimate allows for a replica that lags behind its leader. */
+  /** The cells that a copy of the key will have. Recent writes count too, because this replica may lag behind its leader. */
   #cellsToCopy({ now }: RequestsView, key: KeyName, stored: number): number {
     this.#recent.note(now, key, stored);
     return Math.max(stored, this.#recent.countOf(now, key));
   }
 
-  /** Each word may add or find a cell. The row says how much of the stored ones it visits. */
+  /** The work of a command on collections. Each word may add or find a cell. The row says how much of the stored ones it visits. */
   #cellsWork(node: RequestsView, command: Command, args: Arguments): number {
     const { sizes } = this;
     const { portion } = command;
@@ -318,7 +318,7 @@ export class Estimator {
     return Math.min(work + this.#visitsWork(node, command, args, visitsMax), WORK_MAX);
   }
 
-  /** The words may be JSON text, and a path makes the command parse the stored documents. */
+  /** The work of a JSON command. The words may be JSON text, and a path makes the command parse the stored documents. */
   #documentsWork(node: RequestsView, command: Command, args: Arguments): number {
     const { sizes } = this;
     const [first, , step] = command.keys;
@@ -345,7 +345,7 @@ export class Estimator {
     return Math.min(work, WORK_MAX);
   }
 
-  /** The command visits at most `visitsMax` cells of each key. */
+  /** The work of visiting stored cells, at most `visitsMax` of each key. */
   #visitsWork(node: RequestsView, command: Command, args: Arguments, visitsMax: number): number {
     const { sizes } = this;
     const { portion } = command;
@@ -400,7 +400,7 @@ export class Estimator {
     return WORK.KEY * (keys + counted - 1) + total + grown;
   }
 
-  /** A value follows each of the keys after `numkeys`. */
+  /** Notes the sizes of the values that follow each of the keys after `numkeys`. */
   #noteCounted(node: RequestsView, command: Command, args: Arguments): void {
     someKey(command, args, ({ at, bytes }, word) => {
       this.sizes.noteValue(node, this.#keyAt(at[word]!, bytes[word]!), bytes[word + 1] ?? 0);
@@ -445,7 +445,7 @@ function isDestination({ effect }: Command, word: number): boolean {
   return effect === (word === 1 ? 'stores-first' : 'stores-last');
 }
 
-/** A field or a name that spells the option only makes the estimate higher. */
+/** Whether any word is one of the options. A field that is spelled like one only makes the estimate higher. */
 function hasOption(args: Arguments, options: readonly string[]): boolean {
   for (let word = 1; word < args.count; word++) if (args.oneOf(word, options) !== null) return true;
   return false;

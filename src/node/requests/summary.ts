@@ -65,7 +65,7 @@ const NO_BYTES = new Uint8Array(0);
  */
 export const messageGroupOf = (ring: Ring): GroupId => ring.homeGroup ?? CATALOG_GROUP;
 
-/** It gets each part of an entry's requests. A request of etcd's API counts as plain. */
+/** A visitor gets each operation, step or command of an entry's requests. A request of etcd's API counts as plain. */
 export interface RequestVisitor {
   plain(source: Uint8Array, head: CommandView): void;
   step(step: TxReader, database: number): void;
@@ -82,7 +82,7 @@ export class Summary {
   expansion = 0;
   /** Only in `accept`: the estimated work of its steps or commands (estimate.ts). */
   cost = 0;
-  /** It has steps or words, and those that write only remove data. */
+  /** The request has steps or commands, and those that write only remove data. */
   isFreeing = false;
   /** Whether the request runs, loads or asks about a script. */
   hasScripts = false;
@@ -98,7 +98,7 @@ export class Summary {
   watched = 0;
   /** The group of all its keys, NO_OWNER or SEVERAL_OWNERS. */
   owner = NO_OWNER;
-  /** The group in which it runs if it has no owner. */
+  /** The group in which the request runs if it has no keys. */
   fallback = CATALOG_GROUP;
   /** How many commands act on every group, only count keys, and pin or clear scripts. */
   spanning = 0;
@@ -136,7 +136,7 @@ export class Summary {
     return this.#list.isResp3;
   }
 
-  /** Rules 1 and 2, for the row that the protocol has just validated. Returns its whole cost. */
+  /** Returns the estimated work of the request that the protocol has just validated, and notes its group in its row. */
   accept(node: RequestsView, requests: RequestLane, row: number, call: Call): number {
     const operation = requests.operation[row]!;
     const bytes = requests.bytes[row]!;
@@ -185,20 +185,20 @@ export class Summary {
     return isGuessed(lone) ? bytes + KEY_OVERHEAD_BYTES * (1 + (args.count >>> 1)) : 0;
   }
 
-  /** A request that fills a connection's limit alone may not have been read to its end. */
+  /** Whether one data group runs the whole request. One that alone fills a connection's limit may not have been read to its end. */
   #isOrdinary({ config }: RequestsView): boolean {
     const isSpecial = this.spanning + this.scripts.count > 0 || (this.flags & COMMAND.CATALOG) > 0;
     return this.owner > CATALOG_GROUP && !isSpecial && this.cost < config.limits.openWorkMax;
   }
 
-  /** Rule 3. A peer may have forwarded invalid words, which count as no commands. */
+  /** Fills all fields for the request. A peer may have forwarded invalid words, which count as no commands. */
   read({ source, at, bytes }: RoutedRequest, ring: Ring | null = null): this {
     readCommand(source, at, at + bytes, this.#head);
     this.#readBody(source, ring);
     return this;
   }
 
-  /** After `read`: `isFreeing`, also for etcd's API. It parses such a request, so it is asked late. */
+  /** After `read`: whether the request only removes data. It parses a request of etcd's API, so ask only when the answer matters. */
   onlyFrees(): boolean {
     const { operation, valueAt, valueBytes } = this.#head;
     if (operation !== OPERATION.ETCD) return this.isFreeing;
@@ -310,7 +310,7 @@ export class Summary {
     this.owner = CATALOG_GROUP;
   }
 
-  /** With a node, it also estimates, and stops once the rest makes no difference to the intake. */
+  /** Summarizes a transaction. With a node, it also estimates the work, and stops once that fills a connection's limit. */
   #readSteps(node: RequestsView | null): void {
     const { step } = this;
     const { database, valueAt, valueBytes } = this.#head;
@@ -354,7 +354,7 @@ export class Summary {
     }
   }
 
-  /** Once the cost fills a connection's limit, each command only adds a key to it. */
+  /** Whether the cost already fills a connection's limit. If so, it adds one key's work for each command instead of reading on. */
   #endsEarly(node: RequestsView | null): boolean {
     if (node === null || this.cost < node.config.limits.openWorkMax) return false;
     this.cost += WORK.KEY * this.commands;

@@ -11,7 +11,7 @@ import { asciiBytes } from '../../base/text.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
-import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
+import { repliesIn } from '../../core/commands/result-reader.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import type { Summary } from '../requests/summary.ts';
 import type { Result, Spread } from './spread.ts';
@@ -44,15 +44,12 @@ export function changeLibraries({ routes }: SpreadingView, summary: Summary): Sp
 
 function readOffer(result: Result) {
   const { value } = result;
-  const reader = new Rows();
-  reader.beginRows(value, value.length);
-  reader.at = RESULT_HEAD_BYTES;
+  const reader = repliesIn(value);
   reader.skipReply();
   const reply = { ...result, value: value.slice(0, reader.at) };
-  const [revision, ...records] = Array.from({ length: reader.nextInteger() }, () => {
-    const bytes = reader.nextInteger();
-    reader.at += bytes + 2;
-    return value.subarray(reader.at - bytes - 2, reader.at - 2);
-  });
+  const [revision, ...records] = Array.from(
+    { length: reader.nextInteger() },
+    () => reader.nextBulk()!,
+  );
   return { reply, revision: Number(latin1(revision!)), records };
 }

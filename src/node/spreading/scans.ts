@@ -12,7 +12,7 @@ import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
 import { readCursor } from '../../core/commands/cursors.ts';
-import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
+import { repliesIn } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
@@ -86,15 +86,11 @@ export function scanWords(ring: Ring, summary: Summary): Spread {
 }
 
 function withNextCursor({ status, revision, value }: Result, page: Page): Result {
-  const reader = new Rows();
-  reader.beginRows(value, value.length);
-  reader.at = RESULT_HEAD_BYTES;
+  const reader = repliesIn(value);
   reader.nextInteger();
   const out = new RespWriter();
   out.copy(value, 0, reader.at);
-  const digits = reader.nextInteger();
-  out.string(`${page.next(BigInt(decodeUtf8(value, reader.at, reader.at + digits)))}`);
-  const keysAt = reader.at + digits + 2;
-  out.copy(value, keysAt, value.length - keysAt);
+  out.string(`${page.next(BigInt(decodeUtf8(reader.nextBulk()!)))}`);
+  out.copy(value, reader.at, value.length - reader.at);
   return { status, revision, value: out.arena.take() };
 }

@@ -3,7 +3,7 @@
 import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
-import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
+import { RESULT_HEAD_BYTES, type Rows, repliesIn } from '../../core/commands/result-reader.ts';
 import { lastKey } from '../../core/commands/row.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { mergeOf } from '../../core/features/ranges/public.ts';
@@ -131,10 +131,7 @@ function replies(results: readonly Result[], write: (readers: Rows[], out: RespW
     for (let at = 0; at < head.length; at += 4) {
       putU32BE(head, at, getU32BE(head, at) + getU32BE(value, at));
     }
-    const reader = new Rows();
-    reader.beginRows(value, value.length);
-    reader.at = RESULT_HEAD_BYTES;
-    return reader;
+    return repliesIn(value);
   });
   const out = new RespWriter();
   out.copy(head, 0, head.length);

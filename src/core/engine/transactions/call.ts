@@ -76,7 +76,7 @@ export class StoreCall implements Translation, KeySpace {
   /** The random numbers that the request has drawn. */
   draws = 0;
   #random = 0;
-  /** A sequence of its own for `below`, so that a script's seed does not shift it. */
+  /** The state of the random numbers that `below` draws. It is separate, so that a script's seed does not shift it. */
   #choice = 0;
   /** The state of the random numbers that `sample` draws. */
   #sample = 0;
@@ -84,7 +84,7 @@ export class StoreCall implements Translation, KeySpace {
   #reply = this.out;
   #replyFrom = 0;
   #replyCounted = 0;
-  /** The first `allocate` of each request gets it. A new array would cost more than filling it. */
+  /** A reused array for the first `allocate` of each request. A new array would cost more than filling this one. */
   #spare = NONE;
   #isSpareFree = false;
   #ring: KeyOwners | null = null;
@@ -161,7 +161,7 @@ export class StoreCall implements Translation, KeySpace {
     this.#draft.database = database;
   }
 
-  /** `place` tells apart the requests that have the same seed. */
+  /** Seeds the request's random numbers. `place` tells apart the requests that have the same seed. */
   begin(seed: number, place: number): void {
     this.#sample = mixed(mixed(seed | 0) ^ place) | 0;
     this.#random = seed | 0;

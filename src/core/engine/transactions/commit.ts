@@ -123,7 +123,7 @@ function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
   return origin !== key;
 }
 
-/** Nothing is derived from such a record of the catalog, and every held pop changes one. */
+/** Whether a key of the catalog is a held pop's. Such keys change often, and no feature needs to hear of that. */
 const isOfHeldPop = ({ key, keyAt }: DraftKey): boolean => key[keyAt] === HELD_MARK;
 
 function commitKeys(state: StoreState, draft: Draft): boolean {
@@ -196,14 +196,14 @@ export function describeWrite(state: StoreState, key: DraftKey): void {
   write.isTyped = key.type !== TYPE.STRING;
 }
 
-/** Call it after the result was pushed. A read that met a due key loses its result. */
+/** Replaces the pushed result of a read by EXPIRY_PENDING, if it met a key that is due but has not expired in log time. */
 export function dropIfDue({ draft, sentAt, logTime }: TxContext, lane: ResultLane): void {
   if (sentAt > logTime && draft.earliestDeadline < sentAt) {
     lane.drop(lane.count - 1, STATUS.EXPIRY_PENDING);
   }
 }
 
-/** Call it after the result was pushed. */
+/** Ends the request's draft, after its result was pushed. */
 export function endDraft(context: TxContext, lane: ResultLane): void {
   const { draft, rows, command } = context;
   dropIfDue(context, lane);

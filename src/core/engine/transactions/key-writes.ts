@@ -18,7 +18,7 @@ import type { DraftKey } from './draft-key.ts';
 import { beginEdit, lengthOf, writeAt } from './draft-values.ts';
 import { refusesCollection } from './key-reads.ts';
 
-/** The command's condition has held. A long one only leaves a job in `context.listing`. */
+/** Runs the step, whose condition has held. The COPY of a collection only starts a job in `context.listing`. */
 export function writeKey(context: TxContext, key: DraftKey): void {
   const { command } = context;
   const needsString = command.operation >= TX.INCREMENT && command.operation <= TX.SET_RANGE;
@@ -160,7 +160,7 @@ function* copyCollection({ draft, rows }: TxContext, key: DraftKey, target: Draf
   rows.push(STATUS.OK, target.revision);
 }
 
-/** Both parsers refuse a large value by its length, so they need not see its edits. */
+/** The parsers of integers and floats refuse a large value by its length, so they need not see its edits. */
 function increment(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
   const delta = { source: command.valueSource, at: command.valueAt, bytes: command.valueBytes };

@@ -128,7 +128,7 @@ export function updateDerived(state: StoreState): number {
   return derived.update(draft);
 }
 
-/** Moves on to the commit, or pushes why the transaction does not fit. */
+/** Returns true if the draft may be committed. Otherwise it pushes the status that refuses the request. */
 export function mayCommit(state: StoreState, run: number, lane: ResultLane): boolean {
   const { draft, progress, rows } = state.scratch.transaction;
   if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);

@@ -2,7 +2,7 @@
 
 import { compareBytes } from '../../../base/bytes.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
-import { RESULT_HEAD_BYTES, Rows } from '../../commands/result-reader.ts';
+import { RESULT_HEAD_BYTES, type Rows, repliesIn } from '../../commands/result-reader.ts';
 import type { Command } from '../../commands/row.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { RANGE_BYTES_MAX, type RangeQuery, readRange, writePageEnd } from './range.ts';
@@ -19,7 +19,7 @@ export function mergeOf(merge: Command['merge'], args: Arguments, isResp3: boole
     const out = new RespWriter();
     out.isResp3 = isResp3;
     out.copy(results[0]!, 0, RESULT_HEAD_BYTES);
-    const readers = results.map((result) => readerOf(result));
+    const readers = results.map((result) => repliesIn(result));
     if (query === null) mergeIndexes(readers, out);
     else mergePages(readers.map(readPage), query as RangeQuery, out);
     return out.arena.take();
@@ -27,19 +27,6 @@ export function mergeOf(merge: Command['merge'], args: Arguments, isResp3: boole
 }
 
 const INTEGER = 0x3a;
-
-function readerOf(result: Uint8Array): Rows {
-  const reader = new Rows();
-  reader.beginRows(result, result.length);
-  reader.at = RESULT_HEAD_BYTES;
-  return reader;
-}
-
-function nextBulk(reader: Rows): Uint8Array {
-  const length = reader.nextInteger();
-  reader.at += length + 2;
-  return reader.source.subarray(reader.at - length - 2, reader.at - 2);
-}
 
 /** Moves past a field of a map, whose value is an integer or null. */
 function nextField(reader: Rows): number | null {
@@ -63,7 +50,7 @@ function readPage(reader: Rows): Page {
   const rows = Array.from({ length: reader.nextInteger() }, () => {
     const { at } = reader;
     reader.nextInteger();
-    const name = nextBulk(reader);
+    const name = reader.nextBulk()!;
     for (let rest = 3; rest > 0; rest--) reader.skipReply();
     return { name, encoded: reader.source.subarray(at, reader.at) };
   }).reverse();
@@ -106,7 +93,7 @@ function mergePages(pages: readonly Page[], query: RangeQuery, out: RespWriter):
 function readIndex(reader: Rows): IndexState {
   reader.nextInteger();
   reader.skipReply();
-  const prefix = nextBulk(reader);
+  const prefix = reader.nextBulk()!;
   const database = nextField(reader)!;
   return { prefix, database, percent: nextField(reader)!, keys: nextField(reader) };
 }

@@ -2,7 +2,7 @@
 import { nextWord } from '../../../../base/prng.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { error, REPLIES, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
-import { Rows } from '../../../commands/result-reader.ts';
+import { repliesIn } from '../../../commands/result-reader.ts';
 import { CONNECTION, type CursorOptions, NO_KEY, translated } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { readResult, writeEnd, writeStart } from '../../../features/search/public.ts';
@@ -23,9 +23,7 @@ const NOT_FOUND =
 
 /** The offset after the next `count` of the encoded rows. */
 function offsetAfter(rows: Uint8Array, at: number, count: number): number {
-  const reader = new Rows();
-  reader.beginRows(rows, rows.length);
-  reader.at = at;
+  const reader = repliesIn(rows, at);
   for (let left = count; left > 0; left--) reader.skipReply();
   return reader.at;
 }

@@ -248,16 +248,12 @@ function trackScripts({ server, list }: Call, state: RespState, reply: Reply) {
 
 /** Takes the reply that follows those of the commands. Null: there were too many keys. */
 function takeReadKeys(rows: Rows, commands: number): string[] | null {
-  const { source, at } = rows;
+  const { at } = rows;
   for (let left = commands; left > 0; left--) rows.skipReply();
   rows.end = rows.at;
   const count = rows.nextInteger();
   const keys: string[] = [];
-  while (keys.length < count) {
-    const bytes = rows.nextInteger();
-    keys.push(latin1(source.subarray(rows.at, rows.at + bytes)));
-    rows.at += bytes + 2;
-  }
+  while (keys.length < count) keys.push(latin1(rows.nextBulk()!));
   rows.at = at;
   return count < 0 ? null : keys;
 }

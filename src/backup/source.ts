@@ -26,6 +26,7 @@ import {
   type PositionAnswer,
   STAMP_CHECKED_HEADER,
 } from '../operator/backup/types.ts';
+import type { Room } from '../transfer/safety/room.ts';
 import { BackupError } from './failure.ts';
 import { boundsOfMark, type Mark, type ReadEntry } from './manifest.ts';
 
@@ -49,6 +50,8 @@ interface Call {
 export class Source {
   cluster = '';
   groups = 0;
+  /** The limits that a node has named last. */
+  room: Room = null;
   /** By group: what its latest position has said. */
   readonly incomplete: (Incompleteness | null)[] = [];
   /** By group: the number of lost values at its last position. */
@@ -234,7 +237,7 @@ export class Source {
     if (!('process' in source)) throw new NodeFault('refused', 'WRONG_VERSION', TOO_OLD);
     const named = httpAddressesIn({ addresses: source.members });
     if (this.cluster !== '' && source.cluster !== this.cluster) return source;
-    [this.#named, this.#hinted] = [[node, ...named], []];
+    [this.#named, this.#hinted, this.room] = [[node, ...named], [], source.room ?? null];
     return source;
   }
 

@@ -37,6 +37,7 @@ import type { Account } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { demandWhole } from '../transfer/failure.ts';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../transfer/safety/open-copy.ts';
+import { roomAt } from '../transfer/safety/room.ts';
 import { WrittenKeys } from '../transfer/safety/written-keys.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
 import {
@@ -263,6 +264,10 @@ async function restore(
       };
       const changeSettings = (change: SettingValues) =>
         configure(http(), login.access, change, timeoutMs);
+      const room = () => {
+        const cluster = new ClusterConnection(flags.nodes, timeoutMs, login.access);
+        return roomAt(cluster).finally(() => cluster.close());
+      };
       const choices = {
         trustsClock: flags.trustClock === true,
         keepsUsers: flags.keepUsers === true,
@@ -271,7 +276,7 @@ async function restore(
           flags.skipRefusedIndexes === true || account.allows(SEARCH_DECLARATIONS),
       };
       reportWhole(
-        await restoreWhole({ ...job, ...choices, changeSettings, secure }),
+        await restoreWhole({ ...job, ...choices, changeSettings, secure, room }),
         job.isDryRun,
         account.progress,
       );

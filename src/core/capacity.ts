@@ -7,10 +7,24 @@ export interface Limit {
   readonly limitBytes: number;
 }
 
-export const shareOf = ({ usedBytes, limitBytes }: Limit): number =>
+/** A limit as it holds once the cluster is open, also while a tool has closed it. */
+export interface RoomLimit extends Sizes {
+  readonly name: Limit['name'] | 'cache';
+  /** The groups whose new keys count against it. A cache of only some keys has none. */
+  readonly groups: readonly number[];
+  /** The setting for all groups together, of which `limitBytes` is a part. */
+  readonly totalBytes: number;
+  /** Whether it is the quota or the `maxmemory` of the one group that has the keys which are not spread. */
+  readonly isHome: boolean;
+  readonly evicts: boolean;
+}
+
+type Sizes = Omit<Limit, 'name'>;
+
+export const shareOf = ({ usedBytes, limitBytes }: Sizes): number =>
   usedBytes / Math.max(1, limitBytes);
 
-export const byShare = (left: Limit, right: Limit): number => shareOf(right) - shareOf(left);
+export const byShare = (left: Sizes, right: Sizes): number => shareOf(right) - shareOf(left);
 
 /** node/storage/memory-use.ts explains the fields that have no comment. */
 export interface Capacity {

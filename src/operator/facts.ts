@@ -4,7 +4,6 @@
  */
 
 import type { HotKeysView } from '../node/cache/view.ts';
-import type { CommonView } from '../node/common.ts';
 import type { StoresView } from '../node/directory/view.ts';
 import type { CallersView, HostsView } from '../node/membership/view.ts';
 import type { LevelView } from '../node/replication/view.ts';
@@ -43,7 +42,7 @@ export type SettingFacts = HostsView & LevelView & StoresView & NodeFacts<'clust
 
 export type MemberFacts = HostsView & CallersView & LevelView & NodeFacts<'cluster' | 'foreign'>;
 
-export type BackupFacts = CommonView & NodeFacts<'cluster' | 'space'>;
+export type BackupFacts = LogSpaceView & NodeFacts<'cluster' | 'space'>;
 
 /** What a host must give for all routes together. */
 export type RouteFacts = MetricFacts & CallerFacts & SettingFacts & HotKeysView;

@@ -12,7 +12,14 @@ import { demand } from './follow/scan.ts';
 import { askingThrough, differencesOf, settingsIn, weaknessText } from './follow/settings.ts';
 import { scannedKeys } from './pages.ts';
 import { infoIn } from './redis/survey.ts';
-import { lackOfRoom, memoryIn, smallerHomeText } from './safety/eviction.ts';
+import {
+  ASK_FOR_ROOM,
+  lackOfRoom,
+  roomBehind,
+  roomIn,
+  smallerHomeText,
+  withAdded,
+} from './safety/room.ts';
 import { failureOf } from './switch-over/messages.ts';
 
 /** Prints the report, and returns the number of obstacles. */
@@ -24,12 +31,17 @@ export async function checkCluster(
   const { source, target } = sides;
   const statuses = await target.statuses();
   const hasCopy = statuses.some(isFollowing);
-  const [there, here] = [infoIn(await source.info()), infoIn(await target.info())];
+  const there = infoIn(await source.info(ASK_FOR_ROOM));
   const added = hasCopy ? [] : await bytesByGroup(source, target.ring, timeoutMs, progress);
   // What the keys do not count is mostly search indexes, which lie in the home group if there is one.
   const usedBytes = Number(there.get('used_memory'));
   if (!hasCopy) added[target.ring.homeGroup ?? 0]! += usedBytes - added.reduce((a, b) => a + b);
-  const [before, after] = [memoryIn(there, source.ring), memoryIn(here, target.ring, added)];
+  const before = roomIn(there);
+  const usedOf = (name: string) => before?.find((it) => it.name === name)?.usedBytes;
+  // A node's disk has all of its data, of which one part must stay in memory, and one may be evicted.
+  const all = usedOf('disk') || 1;
+  const shares = { memory: (usedOf('memory') ?? 0) / all, cache: (usedOf('cache') ?? all) / all };
+  const after = withAdded(await roomBehind(target), added, shares);
   const settings = await Promise.all([source, target].map((it) => settingsIn(askingThrough(it))));
   const isUsable = hasCopy || statuses.every(({ isEmpty }) => isEmpty);
   const obstacles = [

@@ -3,7 +3,6 @@
  *
  * 1. It advises a command only for a cluster whose quota it has read, and only to raise that quota.
  * 2. Without a cluster it names a lower bound, and only one above the default.
- * 3. With one group, `maxmemory` counts the keys of both APIs. So the second move must fit into it too.
  */
 import { exactSizeText } from '../base/quantities.ts';
 import { type Access, AccessError } from '../client/access.ts';
@@ -18,6 +17,7 @@ import { exceedsDefaultQuota } from './carried-settings.ts';
 import { ClusterConnection } from './connection.ts';
 import { TransferFailure } from './failure.ts';
 import { fieldOf, type Info, infoIn } from './redis/survey.ts';
+import { ASK_FOR_ROOM, type Room, roomIn, type Shares, withAdded } from './safety/room.ts';
 
 const MIB = 1024 * 1024;
 
@@ -29,8 +29,6 @@ export interface TargetQuota {
   /** The number of groups that hold Redis' keys. */
   readonly groups: number;
   readonly usedBytes: number;
-  /** The limit of all those groups together, or 0. */
-  readonly maxmemory: number;
   /** Where the cluster puts keys, what its INFO says, and whether it follows a source. */
   readonly state?: { readonly ring: Ring; readonly info: Info; readonly isFollowing: boolean };
 }
@@ -50,18 +48,17 @@ export async function quotaAt(
     await connection.open('--to');
     const [setting, reply, status] = await connection.send([
       ['CONFIG', 'GET', 'quota'],
-      ['INFO'],
+      ASK_FOR_ROOM,
       ['FOLLOW', 'STATUS', '0'],
     ]);
     const [quota, info] = [Number(fieldOf(setting!, 'quota')), infoIn(reply!)];
     const groups = Number(info.get('apex_quota')) / quota;
     if (!Number.isInteger(groups)) return `the quota of ${name}: only an admin may read it`;
-    const [usedBytes, maxmemory] = [Number(info.get('used_memory')), Number(info.get('maxmemory'))];
     const field = (key: string): string => fieldOf(status!, key) ?? '';
     const rules = { tagPatterns: field('tagPatterns'), spreadPrefixes: field('spreadPrefixes') };
     const ring = keyRing(groups > 1 ? groups + 1 : 1, rules);
     const state = { ring, info, isFollowing: field('phase') === 'following' };
-    return { name, quota, groups, usedBytes, maxmemory, state };
+    return { name, quota, groups, usedBytes: Number(info.get('used_memory')), state };
   } catch (error) {
     if (!(error instanceof TransferFailure || error instanceof AccessError)) throw error;
     return `the quota of ${name}: ${error.message}`;
@@ -109,16 +106,10 @@ export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
 export const heldBytesOf = (known: KnownQuota): number =>
   known === null || typeof known === 'string' || known.usedBytes < MIB ? 0 : known.usedBytes;
 
-/** Rule 3, for etcd's keys. Returns null if `maxmemory` has room for them, or does not count them. */
-export function adviseMaxmemory(keyBytes: number, known: KnownQuota): string | null {
-  if (known === null || typeof known === 'string' || known.groups > 1) return null;
-  const { name, maxmemory, usedBytes } = known;
-  const wanted = keyBytes + usedBytes;
-  if (maxmemory === 0 || wanted <= maxmemory) return null;
-  const cause = `${name} has a maxmemory of ${exactSizeText(maxmemory)}, which counts etcd's keys too`;
-  return withTarget(
-    `${cause}; raise it with \`kv config set maxmemory ${inMib(wanted)}MiB --nodes ${shellWord(name)}\``,
-  );
+/** The room of a cluster that has got `bytes` in its groups, unless it follows and so has them already. */
+export function roomAfter(known: KnownQuota, bytes: readonly number[], shares: Shares): Room {
+  const state = typeof known === 'string' ? undefined : known?.state;
+  return state ? withAdded(roomIn(state.info), state.isFollowing ? [] : bytes, shares) : [];
 }
 
 function forNewCluster(need: Need): QuotaAdvice {

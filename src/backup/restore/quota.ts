@@ -4,14 +4,17 @@
  */
 
 import { HOLDINGS } from '../../core/apply/features.ts';
+import { type RoomLimit, shareOf } from '../../core/capacity.ts';
 import { isDefaultQuota } from '../../core/default-quota.ts';
 import { standbyRoomBytes } from '../../core/engine/quota/margins.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { isSameRing } from '../../core/features/talk.ts';
 import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
-import { CATALOG, SCRIPTS } from '../../core/types.ts';
+import { CATALOG, SCRIPTS, type Settings } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
+import { demandWhole } from '../../transfer/failure.ts';
+import { lackOf, OWN_RECORDS_SHARE } from '../../transfer/safety/room.ts';
 import { itemsOf } from '../contents.ts';
 import { leaveOutLost } from '../lost-values.ts';
 import { replicaAt } from '../replica.ts';
@@ -104,6 +107,25 @@ export function hasEqualRoom(state: StoreState, status: GroupStatus, quota: numb
     : totalOf(state);
   const keysFit = standbyRoomBytes(state) + (state.hooks.derived?.bytes ?? 0) >= 0;
   return quota >= needed && keysFit;
+}
+
+/** Keeps a cluster closed that would evict restored keys, unless the backup's cluster evicted at no higher limit. */
+export async function demandKept({ room, account }: Job, source: Settings, status: GroupStatus) {
+  const { maxmemory, maxmemoryPolicy, cacheSize: cache } = source.named;
+  const quota = source.quotaBytes * dataGroupCount(source.groupCount);
+  const before: Record<string, number> =
+    maxmemoryPolicy === 'noeviction' ? {} : { quota, maxmemory, cache };
+  const isAlike = (it: RoomLimit): boolean =>
+    it.totalBytes >= (before[it.name] || Infinity) &&
+    (isSameRing(ringOf(source), ringIn(status)) || shareOf(it) <= 1 + OWN_RECORDS_SHARE);
+  const lack = lackOf(
+    { name: 'the cluster' },
+    room ? await room() : [],
+    (it) => it.evicts && !isAlike(it),
+  );
+  if (lack === null) return;
+  account.miss({ part: 'keys', text: `${lack}, and restore again`, count: null });
+  if (!account.allows('keys')) demandWhole(account);
 }
 
 function totalText(quota: number, groups: number): string {

@@ -13,6 +13,7 @@ import type { Account } from '../../transfer/account.ts';
 import { refusalIn } from '../../transfer/batcher.ts';
 import type { Commands } from '../../transfer/connection.ts';
 import { KeyReader } from '../../transfer/reader.ts';
+import type { Room } from '../../transfer/safety/room.ts';
 import { type Destination, Upload } from '../../transfer/writer.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { Plan } from '../timeline.ts';
@@ -28,6 +29,8 @@ export interface Job {
   readonly account: Account;
   readonly isDryRun: boolean;
   readonly allowsIncomplete?: boolean;
+  /** Asks the target for its room. Only a whole restore needs it. */
+  readonly room?: () => Promise<Room>;
 }
 
 /** The reply of BACKUP STATUS. */

@@ -20,7 +20,6 @@ import type {
   RestoreTarget,
 } from '../../core/features/holding.ts';
 import { wordsToSet } from '../../core/features/settings/public.ts';
-import type { NamedSettings } from '../../core/named-settings.ts';
 import { CLOCK_ERROR_MS, revisionAt } from '../../core/revisions.ts';
 import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
 import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
@@ -28,7 +27,6 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
-import { evictionOf, memoryWith } from '../../transfer/safety/eviction.ts';
 import { converse, requesting, voiceOf, waitingOn } from '../../transfer/talk.ts';
 import { endOf } from '../archive.ts';
 import { awaitingUsersOf, headsOf, type ItemHead, itemsOf, usersOf } from '../contents.ts';
@@ -43,7 +41,14 @@ import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
 import { typeOf } from './queues.ts';
-import { bytesBesideKeys, chooseQuota, enlargeQuota, hasEqualRoom, isQuotaFree } from './quota.ts';
+import {
+  bytesBesideKeys,
+  chooseQuota,
+  demandKept,
+  enlargeQuota,
+  hasEqualRoom,
+  isQuotaFree,
+} from './quota.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import { settled } from './settling.ts';
 import type { GroupStatus, Job } from './target.ts';
@@ -161,6 +166,8 @@ class WholeRestore {
   /** By group of the target: what the keys so far count towards the quota. */
   readonly #bytes: number[];
   #bytesBesideKeys = 0;
+  /** The backup's settings. */
+  #settings: StoreState['settings'] = null;
   #isQuotaFree = false;
   #hasFilledQuota = false;
   readonly #restorers = new Map<Holding, Restorer>();
@@ -225,26 +232,16 @@ class WholeRestore {
     for (let group = 0; group < this.#status.groups; group++) {
       this.#filler.check(group, await target.status(group));
     }
-    await this.#noteEviction();
     // Only now, so that subscribers do not hear of keys that they cannot read yet, and no limit
     // on clients hinders the restore.
     await this.#set(this.report.lateSettings);
     for (const { finish } of this.#restorers.values()) if (finish) await converse(finish());
     await this.#filler.flush();
+    await demandKept(this.#job, this.#settings!, this.#status);
   }
 
   async #set(settings: SettingValues): Promise<void> {
     for (const it of assignmentsIn(settings)) await this.#job.target.write(0, [wordsToSet(it)]);
-  }
-
-  /** The backup keeps every key, so this is no reason to leave the cluster closed. */
-  async #noteEviction(): Promise<void> {
-    const { quota, named = '{}' } = await this.#job.target.status(0);
-    const { maxmemory = 0, maxmemoryPolicy: policy }: Partial<NamedSettings> = JSON.parse(named);
-    const hasHome = this.#filler.ring.homeGroup !== null;
-    const memory = memoryWith({ quota, maxmemory, policy }, this.#bytes, hasHome);
-    const eviction = evictionOf('the cluster', memory);
-    if (eviction !== null) this.#job.account.progress.say(`note: ${eviction}`);
   }
 
   async readUsers(): Promise<void> {
@@ -302,6 +299,7 @@ class WholeRestore {
 
   /** They are written before the groups are closed, or after the keys are counted. */
   async #takeSettings(state: StoreState): Promise<null> {
+    this.#settings = state.settings;
     this.#isQuotaFree = isQuotaFree(state, this.#status);
     const quota = await chooseQuota(this.#job, state, this.#status);
     this.report.settings = this.#within(quota, earlySettings(this.#status, state, quota));

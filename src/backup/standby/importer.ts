@@ -37,8 +37,8 @@ import {
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { PATHS } from '../../transfer/paths.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
-import { memoryOf, memoryOfStores, smallerHomeText } from '../../transfer/safety/eviction.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
+import { roomBehind, smallerHomeText } from '../../transfer/safety/room.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
 import { converse } from '../../transfer/talk.ts';
 import { usersInForce, usersOf } from '../contents.ts';
@@ -178,8 +178,7 @@ export class ClusterImporter {
       this.#demandUnused(await fence.statuses());
       await this.#guard.admit(await guardedCluster(this.#origin, tails[0]!.replica.state));
       this.#explain();
-      const own = memoryOfStores(tails.map(({ replica }) => replica.state));
-      const smaller = smallerHomeText(fence, await memoryOf(fence), own);
+      const smaller = smallerHomeText(fence, await roomBehind(fence), source.room);
       if (smaller !== null) this.#account.progress.say(smaller);
     }
     const count = keyCounter(tails.map(({ replica }) => replica.state));
@@ -187,7 +186,7 @@ export class ClusterImporter {
       counts: async (): Promise<Counts> => count(),
       start: () => this.#start(sink, signal),
       obstacle: (lack) => this.#report(lack),
-      memory: () => memoryOfStores(tails.map(({ replica }) => replica.state)),
+      room: () => source.room,
       tips: async () => {
         const applied = tails.map(({ replica }) => replica.lastEntry);
         const tips = await this.#origin.tips(0, applied).catch(expecting('UNAVAILABLE'));

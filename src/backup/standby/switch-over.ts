@@ -32,7 +32,7 @@ import { demand, keysOf } from '../../transfer/follow/scan.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { PATHS } from '../../transfer/paths.ts';
 import { replyAt } from '../../transfer/redis/survey.ts';
-import { demandRoom, noteLimits } from '../../transfer/safety/eviction.ts';
+import { demandRoom, noteLimits } from '../../transfer/safety/room.ts';
 import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
 import { drive } from '../../transfer/switch-over/drive.ts';

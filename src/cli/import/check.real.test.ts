@@ -63,9 +63,7 @@ test.each([
   [{ groups: 3, usedBytes: 2900 * MIB }, true, 'is enough'],
 ])('the advice for %j counts the keys that share the quota', (held, isOneGroup, advice) => {
   const need = { keyBytes: 500 * MIB, limitBytes: 0, isOneGroup };
-  expect(adviseQuota(need, { name: 'new:7001', quota: GIB, maxmemory: 0, ...held }).text).toContain(
-    advice,
-  );
+  expect(adviseQuota(need, { name: 'new:7001', quota: GIB, ...held }).text).toContain(advice);
 });
 
 test('the advised maxmemory holds the keys of both APIs, whichever moves second', async () => {
@@ -79,7 +77,7 @@ test('the advised maxmemory holds the keys of both APIs, whichever moves second'
   await send(target, advice);
   await put(source, 'd', 'v'.repeat(MIB));
   const url = `etcd://${source.hostPort}`;
-  const [, size] = /`kv config set maxmemory (\S+) /.exec(await check(url, ...to))!;
+  const [, size] = /`kv config set maxmemory (\w+)/.exec(await check(url, ...to))!;
   await send(target, `CONFIG SET maxmemory ${size}`);
   expect(await check(url, ...to)).not.toContain('maxmemory');
 });

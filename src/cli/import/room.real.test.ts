@@ -21,7 +21,7 @@ const run = (url: string, target: LoneNode, ...flags: string[]) =>
   runCaptured([importing], ['import', url, '--to', target.hostPort, ...flags]);
 
 async function followAdvice(target: LoneNode, text: string): Promise<void> {
-  for (const [, words] of text.matchAll(/config set ((?:quota|maxmemory) \w+)/gi))
+  for (const [, words] of text.matchAll(/config set ((?:quota|maxmemory|cache-size) \w+)/gi))
     expect(await send(target, `CONFIG SET ${words}`)).toBe('OK');
 }
 
@@ -79,10 +79,24 @@ test.each(['redis://ops:crocus@', 'etcd://ops:crocus@', 'apex://ops@'])(
   },
 );
 
-test('a home group takes five jobs with a maxmemory of six', async () => {
+test('at level 8, a home group takes five jobs with a maxmemory of six', async () => {
   const named = { ...WITH_HOME.named, maxmemory: 3 * MIB };
-  const node = await LoneNode.boot({ ...WITH_HOME, named });
+  const node = await LoneNode.boot({ ...WITH_HOME, named, featureLevel: 8 });
   for (const key of ['queue', 'cache:1'])
     for (let job = 0; job < 6; job++) await send(node, `RPUSH ${key} ${JOB}`);
   expect([await send(node, 'LLEN queue'), await send(node, 'LLEN cache:1')]).toEqual(['5', '1']);
+});
+
+test.each(['redis', 'apex'])('the check of %s:// knows the size of the cache', async (scheme) => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
+  for (let key = 0; key < 4; key++) await send(source, `SET login:${key} ${JOB}`);
+  await send(source, 'CONFIG SET maxmemory-policy allkeys-lru');
+  await send(target, 'CONFIG SET cache-size 1MiB maxmemory-policy allkeys-lru');
+  const url = `${scheme}://${source.hostPort}`;
+  const { status, text } = await run(url, target, '--check');
+  expect([status, text]).toEqual([1, expect.stringMatching(/^refused .* its cached keys count/m)]);
+  if (scheme === 'redis') expect(await run(url, target)).toMatchObject({ status: 1 });
+  await target.run('FLUSHALL');
+  await followAdvice(target, text);
+  expect(await run(url, target, '--check')).toMatchObject({ status: 0 });
 });

@@ -14,6 +14,7 @@ import { isCutOff } from '../metrics/leader-contact.ts';
 import { memberLevels } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
 import { capacityOf } from './capacity.ts';
+import { roomLimitsOf } from './room.ts';
 import type { AdminView } from './view.ts';
 
 /** The smallest quorum of any group, without its leader. */
@@ -98,6 +99,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     droppedElements: groups.reduce((all, { store }) => all + heldPopsOf(store).droppedElements, 0),
     sizes: () => sizesAt(node),
     capacity: () => capacityOf(node),
+    room: () => roomLimitsOf(node),
     dataGroups: dataGroupCount(routes.length),
     quotaBytes: (first?.store.settings?.quotaBytes ?? 0) * dataGroupCount(routes.length),
   };

@@ -143,6 +143,20 @@ function growthRefusalOf(node: LogSpaceView, group: Group): ErrorCode | null {
   return lacksMemory(node, group) ? 'MEMORY_FULL' : null;
 }
 
+/** What the group may add in all before its members evict or refuse. It is negative once they do. */
+export function spareOf(node: LogSpaceView, group: Group): Record<'memory' | 'disk', number> {
+  const heard = reportsOf(node, group);
+  const margins = mayEvict(group) ? 2 : 0;
+  const sizes = [ownRoom(node, group), ...heard].map(
+    (it) => it.capacityBytes - margins * it.marginBytes,
+  );
+  const isShort = memoryLevelOf(node, group) >= (mayEvict(group) ? MEMORY.SHORT : MEMORY.FULL);
+  return {
+    memory: isShort ? -1 : Math.min(...sizes) - pinnedBytes(group.store),
+    disk: isRefusedForSpace(node, group, OPERATION.PUT) ? -1 : diskRoom(node, group, heard),
+  };
+}
+
 /** Rule 4. `baseBytes` is the size above which the store's data is a use of the reserve. */
 const ceilingOf = (bytes: number, spareBytes: number, baseBytes = bytes): number =>
   Math.floor(

@@ -19,6 +19,7 @@ import { lastIndex, stampAt, termAt } from '../../core/raft/log.ts';
 import { clusterTime } from '../../core/raft/time.ts';
 import { findFile, fullFileOf, isSaving } from '../../core/snapshots/state.ts';
 import type { FullFile } from '../../core/snapshots/work.ts';
+import { roomLimitsOf } from '../../node/admin/room.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import { stampOf } from '../../node/replication/log-clock.ts';
@@ -155,6 +156,7 @@ export class BackupRoutes {
       leads: replicas.map((group) => group !== null && isLeading(group)),
       holds: replicas.map((group) => group !== null),
       members,
+      room: roomLimitsOf(node),
     } satisfies BackupSource);
   }
 

@@ -1,5 +1,6 @@
 /** What the routes of backups and `kv backup` share. docs/reference/api.md describes them. */
 
+import type { RoomLimit } from '../../core/capacity.ts';
 import type { Incompleteness, KeysByApi } from '../../core/features/follow/public.ts';
 import type { Evidence } from '../../core/lineage.ts';
 
@@ -24,6 +25,7 @@ export interface BackupSource {
   readonly holds: readonly boolean[];
   /** The client addresses of the other members. A node that does not serve names them too. */
   readonly members: readonly string[];
+  readonly room?: readonly RoomLimit[] | null;
 }
 
 /** The log through `index` is committed, and has every entry from before `time`. */

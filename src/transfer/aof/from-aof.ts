@@ -15,7 +15,7 @@ import { FileFault } from '../files/records.ts';
 import type { Fence } from '../follow/fence.ts';
 import { fill } from '../follow/fill.ts';
 import type { CommandSink } from '../follow/sink.ts';
-import { evictionAt } from '../safety/eviction.ts';
+import { lackOf, roomBehind } from '../safety/room.ts';
 import { reportStalled } from '../search-indexes.ts';
 import type { AofFile } from './aof-file.ts';
 
@@ -80,6 +80,6 @@ async function demandReplayed(fence: Fence, end: number): Promise<void> {
   );
   const fault = late
     ? `group ${late.group} of ${fence.name} lacks the last commands`
-    : await evictionAt(fence);
+    : lackOf(fence, await roomBehind(fence), ({ evicts }) => evicts);
   if (fault !== null) throw new TransferFailure(EXIT.ERROR, `${fault}. Import the files again.`);
 }

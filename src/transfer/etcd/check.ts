@@ -5,7 +5,8 @@ import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import { ETCD_DEFAULT_QUOTA_BYTES, quotaForEtcd } from '../carried-settings.ts';
 import { unlessRefused } from '../failure.ts';
-import { adviseMaxmemory, adviseQuota, type KnownQuota } from '../quota-advice.ts';
+import { adviseQuota, type KnownQuota, roomAfter } from '../quota-advice.ts';
+import { lackOf, lackOfRoom } from '../safety/room.ts';
 import type { EtcdClient } from './client.ts';
 import { pagesOf, revisionOf } from './keys.ts';
 import { leaseIdsOf } from './leases.ts';
@@ -55,8 +56,16 @@ export async function checkEtcd(
     'quota',
     `they count up to ${sizeText(bytes)}${limit}; for them and their history, ${text}`,
   );
-  const tooLow = adviseMaxmemory(need.keyBytes, target);
-  if (tooLow !== null) print('settings', tooLow);
+  const [cluster, shares] = [
+    { name: 'the cluster', api: 'etcd' } as const,
+    { memory: 0, cache: 0 },
+  ];
+  const lack = lackOfRoom(cluster, roomAfter(target, [bytes], shares));
+  if (lack !== null) print('refused', lack);
+  // With one group, `maxmemory` counts the keys of both APIs.
+  const grown = roomAfter(target, [need.keyBytes], shares) ?? [];
+  const tooLow = lackOf(cluster, grown, (it) => it.name === 'maxmemory' && it.groups[0] === 0);
+  if (lack === null && tooLow !== null) print('settings', `with their history, ${tooLow}`);
   if (own === 0)
     print('unknown', "etcd's own quota: if it has quota-backend-bytes, keep that size");
   if (typeof target === 'string') print('unknown', target);
@@ -65,5 +74,5 @@ export async function checkEtcd(
     print('settings', `the largest key has ${sizeText(largestBytes)}; ${remedy}`);
   }
   print('stays', 'users and roles, and the history before the cut-over');
-  return obstacles;
+  return obstacles + Number(lack !== null);
 }

@@ -11,7 +11,7 @@ import {
 } from '../../core/switch-over/status.ts';
 import type { Account } from '../account.ts';
 import { TransferFailure } from '../failure.ts';
-import { demandRoom, noteLimits } from '../safety/eviction.ts';
+import { demandRoom, noteLimits } from '../safety/room.ts';
 import { demandFitToOpen, demandNotEmptied } from '../safety/second-check.ts';
 import { SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';

@@ -263,9 +263,9 @@ export class Fence {
   }
 
   /** Only a connection in Redis' protocol can ask a node for INFO. */
-  async info(): Promise<RespReply> {
+  async info(words = ['INFO']): Promise<RespReply> {
     const connection = this.connect();
-    return (await connection.send([['INFO']]).finally(() => connection.close()))[0]!;
+    return (await connection.send([words]).finally(() => connection.close()))[0]!;
   }
 
   /** Returns no declarations if the user may not list them. */

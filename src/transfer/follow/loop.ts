@@ -20,7 +20,7 @@ import type { ComparisonState, Tip } from '../../core/switch-over/marks.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, Overtaken, TransferFailure } from '../failure.ts';
 import { type Counts, countsOf } from '../safety/counts.ts';
-import { lackOfRoom, type Memory, memoryOf } from '../safety/eviction.ts';
+import { lackOfRoom, type Room, roomBehind } from '../safety/room.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
 import type { SourceWatch } from '../safety/secured-sources.ts';
 import { leftText } from './contents.ts';
@@ -83,7 +83,7 @@ export interface Attempt {
   /** Tells the source what the target has stored. The loop calls it often, also during the copy. */
   acknowledge?(): void;
   /** Only a cluster has this. It returns the source's limits, and how full its groups are. */
-  memory?(): Memory;
+  room?(): Room;
   /** Gets the reason for which a cut-over would be refused now, or null. */
   obstacle?(text: string | null): Promise<void>;
 }
@@ -235,9 +235,9 @@ class Importer {
   /** Warns when the target begins to lack room, and says when it has enough again (rule 5). */
   async #checkRoom(attempt: Attempt): Promise<void> {
     // The streams of changes report an outage or a refusal themselves.
-    const memory = await memoryOf(this.#fence).catch(() => null);
-    if (memory === null) return;
-    const lack = lackOfRoom(this.#fence, memory, attempt.memory?.() ?? null);
+    const room = await roomBehind(this.#fence).catch(() => undefined);
+    if (room === undefined) return;
+    const lack = lackOfRoom(this.#fence, room, attempt.room?.());
     await attempt.obstacle?.(lack).catch(() => {});
     if (this.#lacksRoom === (lack !== null)) return;
     this.#lacksRoom = lack !== null;

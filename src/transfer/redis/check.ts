@@ -1,10 +1,12 @@
 /** Reads a live Redis, and tells what a move would bring along and what it would not. */
 
 import { EXIT } from '../../base/exit.ts';
+import { sumOf } from '../../base/lists.ts';
 import { addressText } from '../../client/address.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { TYPES_IN_REDIS, typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { MOVABLE_BYTES_MIN, UNPINNED_BYTES } from '../../core/engine/table/pinned.ts';
 import type { SourcePart } from '../../core/features/gap.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import {
@@ -28,9 +30,9 @@ import { groupFor } from '../follow/search-commands.ts';
 import { partOfType } from '../listed-gaps.ts';
 import { KeyChanged } from '../pages.ts';
 import { type Part, whyAltered, whyTooLarge } from '../parts.ts';
-import { adviseQuota, heldBytesOf, type KnownQuota } from '../quota-advice.ts';
+import { adviseQuota, heldBytesOf, type KnownQuota, roomAfter } from '../quota-advice.ts';
 import { type Batch, CHANGED } from '../reader.ts';
-import { excessCauseOf, memoryIn } from '../safety/eviction.ts';
+import { lackOf, type Room } from '../safety/room.ts';
 import { sendingTo, whyInvalid } from '../search-indexes.ts';
 import { isStockUser, listedUserOf } from './acl-rules.ts';
 import { indexBytesOf, indexesOfRedis } from './index-definitions.ts';
@@ -60,6 +62,8 @@ export class RedisCheck {
   /** What each search index would count, by its name. Every master of a Redis Cluster lists them all. */
   readonly #indexBytes = new Map<string, number>();
   #expiring = 0;
+  /** The least that the keys need in memory: their names, and the values that are too small to move to disk. */
+  #pinnedBytes = 0;
   #whyNoMasters: string | null = null;
   /** The summed maxmemory of the masters, and the policy of the first that evicts. A cluster has one limit for all keys. */
   readonly #cache = { bytes: 0, policy: '' };
@@ -318,6 +322,7 @@ export class RedisCheck {
   #count(key: Uint8Array, type: string, valueBytes: number): void {
     const { keys, bytes } = this.#types.get(type) ?? { keys: 0, bytes: 0 };
     const added = KEY_OVERHEAD_BYTES + key.length + valueBytes;
+    this.#pinnedBytes += added - UNPINNED_BYTES - (valueBytes < MOVABLE_BYTES_MIN ? 0 : valueBytes);
     this.#types.set(type, { keys: keys + 1, bytes: bytes + added });
     this.#groupBytes[this.#ring.ownerOf(key, 0, key.length)]! += added;
   }
@@ -339,12 +344,19 @@ export class RedisCheck {
   #checkTarget(): void {
     const state = stateOf(this.#target);
     if (state === undefined) return;
-    const { info, ring, isFollowing } = state;
-    const memory = memoryIn(info, ring, isFollowing ? [] : this.#groupBytes);
-    const cause = excessCauseOf('the cluster', memory);
-    if (cause !== null) this.#add('refused', `${cause}. Raise them as advised here`, true);
+    const { info, isFollowing } = state;
+    const lack = lackOf({ name: 'the cluster' }, this.#roomAfter());
+    if (lack !== null) this.#add('refused', lack, true);
     if (!isFollowing && [...info.keys()].some((name) => /^db\d+$/.test(name)))
       this.#add('follow', 'the cluster holds keys already, so --follow would be refused');
+  }
+
+  /** The target's room once it has the keys. A cache leaves queues alone. */
+  #roomAfter(): Room {
+    const all = sumOf(this.#groupBytes, (it) => it) || 1;
+    const cached = [...this.#types].filter(([type]) => !/^(list|zset|stream)$/.test(type));
+    const cache = sumOf(cached, ([, { bytes }]) => bytes) / all;
+    return roomAfter(this.#target, this.#groupBytes, { memory: this.#pinnedBytes / all, cache });
   }
 
   #summarize(): void {
@@ -362,15 +374,10 @@ export class RedisCheck {
     const bytes = types.reduce((sum, [, type]) => sum + type.bytes, indexBytes);
     // The fullest group decides, because all have the same quota and, but for the home group, the same share.
     const groups = dataGroupCount(this.#ring.groups);
-    const state = stateOf(target);
-    const {
-      fullest,
-      homeBytes = 0,
-      maxmemory: own,
-    } = state
-      ? memoryIn(state.info, state.ring, state.isFollowing ? [] : this.#groupBytes)
-      : { fullest: 0, homeBytes: 0, maxmemory: 0 };
-    const shared = groups === 1 ? bytes : Math.max(fullest * groups, homeBytes);
+    const own = Number(stateOf(target)?.info.get('maxmemory') ?? 0);
+    const quotas = this.#roomAfter()?.filter(({ name }) => name === 'quota') ?? [];
+    const needs = quotas.map(({ usedBytes, isHome }) => usedBytes * (isHome ? 1 : groups));
+    const shared = groups === 1 ? bytes : Math.max(bytes, ...needs);
     const held = groups === 1 ? heldBytesOf(target) : 0;
     const { maxmemory, quota } = limitsForRedis(this.#cache.bytes || own, shared, held);
     const keyBytes = limitsForRedis(0, groups * Math.max(...this.#groupBytes)).quota;

@@ -34,7 +34,7 @@ test('no import or restore is silent about a cluster that evicts its keys', asyn
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
   const pathOf = (name: string) => join(source.directory, name);
   await source.client.callAll(SETS);
-  const plan = await source.backUp(new Folder(pathOf('backups')));
+  await source.backUp(new Folder(pathOf('backups')));
   await kv(source, 'export', pathOf('keys.jsonl'));
   writeFileSync(pathOf('keys.aof'), encodeCommands(SETS));
   await target.run(EVICTING);
@@ -48,9 +48,18 @@ test('no import or restore is silent about a cluster that evicts its keys', asyn
     expect(await kv(target, ...words), words.join(' ')).toEqual({ status: 1, text });
     await target.run('FLUSHALL');
   }
-  const progress = new Transcript();
-  await target.restore(plan, { account: progress.account });
-  expect(progress.lines.join()).toContain('note: the cluster evicts keys');
+  const restore = [
+    'restore',
+    pathOf('backups'),
+    '--http',
+    `127.0.0.1:${target.address(1, 'httpPort').port}`,
+  ];
+  expect(await kv(target, ...restore)).toEqual({
+    status: 1,
+    text: expect.stringContaining('the cluster evicts keys'),
+  });
+  await expect(target.run('SET early 1')).rejects.toThrow(/RESTORING/);
+  expect(await kv(target, ...restore, '--allow-missing=keys')).toMatchObject({ status: 0 });
 });
 
 test('neither a key that a client has removed nor a missing TMPDIR fails an import', async () => {
@@ -90,7 +99,7 @@ test('a cut-over refuses a target whose fullest group would evict, until its adv
   await target.run(EVICTING);
   await follow();
   await expect(cutOverFrom(sides, progress.account, TIMEOUT_MS)).rejects.toThrow(
-    /set maxmemory 3MiB/,
+    /set maxmemory 1MiB/,
   );
   await source.run('SET open 1');
   await target.run(`EVICTION SET maxmemory ${3 << 20}`);

@@ -15,6 +15,7 @@ import type { ClusterConnection } from '../connection.ts';
 import { openScratchFile } from '../files/scratch-file.ts';
 import { hasExpiringFields, type Part } from '../parts.ts';
 import { fieldOf, infoIn } from '../redis/survey.ts';
+import { untilEvicted } from './room.ts';
 
 const PAGE_BYTES = 1024 * 1024;
 /** What a name counts beyond its bytes. It bounds the commands of a pipeline. */
@@ -91,6 +92,7 @@ export class WrittenKeys {
     };
     if (this.#fault !== null)
       return await report(`could not check the cluster without a file: ${this.#fault}`, null);
+    await untilEvicted(cluster);
     let [asked, refused, gone, example] = [0, 0, 0, ''];
     for await (const page of this.#pages()) {
       for (const [database, rows] of Map.groupBy(page, (row) => row[0])) {

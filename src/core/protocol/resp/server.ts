@@ -1,7 +1,7 @@
 /** What the commands that a node answers can ask it. */
 
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
-import type { Capacity } from '../../capacity.ts';
+import type { Capacity, RoomLimit } from '../../capacity.ts';
 import type { CrossingCounter } from './crossings.ts';
 import { type Directory, NO_DIRECTORY } from './directory.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
@@ -155,6 +155,7 @@ export interface ServerStatus {
   readonly sizes: () => DataSizes;
   /** Null: no node stands behind this server. */
   readonly capacity: () => Capacity | null;
+  readonly room: () => readonly RoomLimit[] | null;
   /** The number of groups that share the keys, the quota and `maxmemory`. */
   readonly dataGroups: number;
   readonly quotaBytes: number;
@@ -217,6 +218,7 @@ export const NO_SERVER: Server = {
     droppedElements: 0,
     sizes: () => ({ databases: [], storeBytes: 0, peakBytes: 0, groupBytes: [] }),
     capacity: () => null,
+    room: () => null,
     dataGroups: 1,
     quotaBytes: 0,
   }),

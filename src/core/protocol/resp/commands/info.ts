@@ -151,6 +151,8 @@ function sectionsOf(
         [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),
       ),
     Cluster: () => ({ cluster_enabled: Number(isCluster) }),
+    // It is for the tools that fill a cluster, so only its own name asks for it.
+    Room: () => ({ apex_room: JSON.stringify(status.room()) }),
     Keyspace: () => keyspaceOf(databases),
   };
 }
@@ -246,7 +248,8 @@ export const info: Answer = (call) => {
     let text = '';
     for (const [title, read] of Object.entries(sectionsOf(call, status, sizes))) {
       const isDefault = wantsDefault && title !== 'Commandstats';
-      if (!wantsAll && !isDefault && !wanted.has(title.toLowerCase())) continue;
+      const isIncluded = (wantsAll || isDefault) && title !== 'Room';
+      if (!isIncluded && !wanted.has(title.toLowerCase())) continue;
       const fields = read();
       text += `${text === '' ? '' : '\r\n'}# ${title}\r\n`;
       if (Array.isArray(fields)) text += fields.join('');

@@ -39,8 +39,5 @@ export async function routesOf(
 }
 
 /** Looks up every name before it returns. */
-export async function allEndpointsOf(addresses: readonly Address[]): Promise<Endpoint[]> {
-  const all: Endpoint[] = [];
-  for await (const endpoint of endpointsOf(addresses)) all.push(endpoint);
-  return all;
-}
+export const allEndpointsOf = (addresses: readonly Address[]): Promise<Endpoint[]> =>
+  Array.fromAsync(endpointsOf(addresses));

@@ -4,5 +4,5 @@ import { decodeUtf8, isUtf8 } from '../base/text.ts';
 export function jsonField(name: string, bytes: Uint8Array | null): object {
   if (bytes === null) return {};
   if (isUtf8(bytes)) return { [name]: decodeUtf8(bytes) };
-  return { [`${name}Base64`]: Buffer.from(bytes).toString('base64') };
+  return { [`${name}Base64`]: bytes.toBase64() };
 }

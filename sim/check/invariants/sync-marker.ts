@@ -54,7 +54,7 @@ function lastCount(
   storeId: string,
   { sequence, end }: { readonly sequence: number; readonly end: number },
 ): number {
-  const store = Uint8Array.from(storeId.match(/../g)!, (pair) => Number.parseInt(pair, 16));
+  const store = Uint8Array.fromHex(storeId);
   let count = 0;
   for (let at = 0; at < end;) {
     const header = readFlushHeader(bytes, at, store, sequence);

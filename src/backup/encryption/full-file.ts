@@ -45,7 +45,7 @@ export async function writeEncrypted(
         return { group, index, term, time, offset, keys, revision };
       }),
       tag: tag.toString('hex'),
-      manifest: Buffer.from(encrypted).toString('base64'),
+      manifest: encrypted.toBase64(),
     };
     await place.write(outlineName(name), manifestFile(outline));
     hasOutline = true;

@@ -12,9 +12,7 @@ const SECRET_HEX =
   'a8fa763fe39c343ff9dcbbc7c70b4f1d8a51e04bcdb45931c89f7ec9d9787364' +
   'eac5ac8334d3ebc3c581a0fffa1363eb170ddd51b7f0da49d316552629d4689e' +
   '2b16be587d47a1fc8ff8b8d17ad031ce45cb3a8f95160428afd7fbcabb4b407e';
-const SECRET = new DataView(
-  Uint8Array.from(SECRET_HEX.match(/../g)!, (pair) => Number.parseInt(pair, 16)).buffer,
-);
+const SECRET = new DataView(Uint8Array.fromHex(SECRET_HEX).buffer);
 
 const [SMALL_1, SMALL_2, SMALL_3] = [0x9e3779b1n, 0x85ebca77n, 0xc2b2ae3dn];
 const PRIME_1 = 0x9e3779b185ebca87n;

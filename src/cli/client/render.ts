@@ -226,8 +226,6 @@ function keysOf({ keys, cursor }: Keys): object {
   return {
     ...(cursor === null ? {} : { cursor: `${cursor}` }),
     keys: keys.filter((key) => isUtf8(key)).map((key) => decodeUtf8(key)),
-    ...(binary.length === 0 ? {} : { keysBase64: binary.map(base64Of) }),
+    ...(binary.length === 0 ? {} : { keysBase64: binary.map((key) => key.toBase64()) }),
   };
 }
-
-const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');

@@ -30,8 +30,6 @@ interface Reply {
   }[];
 }
 
-const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
-
 async function range(open: Open, body: object): Promise<Reply> {
   const stream = open();
   try {
@@ -59,8 +57,8 @@ export async function etcdKeys({ search }: Exchange, open: Open): Promise<Answer
   const isAfter = after !== null && Buffer.compare(after, prefix) >= 0;
   const first = isAfter ? Buffer.concat([after, ZERO]) : prefix;
   const reply = await range(open, {
-    key: base64(first.length === 0 ? ZERO : first),
-    range_end: base64(boundsOf(prefix).high ?? ZERO),
+    key: (first.length === 0 ? ZERO : first).toBase64(),
+    range_end: (boundsOf(prefix).high ?? ZERO).toBase64(),
     limit: PAGE_KEYS,
     keys_only: true,
   });
@@ -84,7 +82,7 @@ export async function etcdHistory({ search, query }: Exchange, open: Open): Prom
   const versions: EtcdVersion[] = [];
   let older: number | null = Number(from);
   for (let bytes = 0; older !== null && versions.length < PAGE_VERSIONS && bytes < PAGE_BYTES;) {
-    const reply = await range(open, { key: base64(key), revision: older });
+    const reply = await range(open, { key: key.toBase64(), revision: older });
     if (reply.message === ETCD_ERROR.COMPACTED.text) {
       return json(200, { versions, older: null, isCompacted: true } satisfies EtcdHistory);
     }

@@ -8,7 +8,7 @@ const COST = { N: 2 ** 15, r: 8, p: 3, maxmem: 64 * 1024 * 1024 };
 const SALT_BYTES = 16;
 const KEY_BYTES = 32;
 
-const base64 = (bytes: Buffer): string => bytes.toString('base64').replaceAll('=', '');
+const base64 = (bytes: Buffer): string => bytes.toBase64({ omitPadding: true });
 
 export const newSalt = (): string => base64(randomBytes(SALT_BYTES));
 

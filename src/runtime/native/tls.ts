@@ -72,7 +72,5 @@ export function handshakeOf(record: Uint8Array): Handshake {
  * So it gets PEM that holds nothing else.
  */
 function certificateOf(der: Uint8Array): X509Certificate {
-  return new X509Certificate(
-    pemOf({ label: 'CERTIFICATE', body: Buffer.from(der).toString('base64') }),
-  );
+  return new X509Certificate(pemOf({ label: 'CERTIFICATE', body: der.toBase64() }));
 }

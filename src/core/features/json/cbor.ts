@@ -38,11 +38,6 @@ function magnitudeOf(bits: number, fractionBits: number): number {
   return value;
 }
 
-function halfOf(bits: number, fractionBits: number): number {
-  expect((bits & 0x7fff) >>> fractionBits !== 0x7fff >>> fractionBits, DAMAGED);
-  return (bits > 0x7fff ? -1 : 1) * magnitudeOf(bits, fractionBits);
-}
-
 function floatText(value: number): string {
   expect(Number.isFinite(value), DAMAGED);
   return numberText(value);
@@ -61,7 +56,8 @@ const singleText = (value: number): string =>
   shortestText(value, 6, (near) => Float32Array.of(near)[0] === value);
 
 function halfText(bits: number, fractionBits: number): string {
-  const value = halfOf(bits, fractionBits);
+  expect((bits & 0x7fff) >>> fractionBits !== 0x7fff >>> fractionBits, DAMAGED);
+  const value = (bits > 0x7fff ? -1 : 1) * magnitudeOf(bits, fractionBits);
   if (Number.isInteger(value)) return floatText(value);
   const [below, above] = [magnitudeOf(bits - 1, fractionBits), magnitudeOf(bits + 1, fractionBits)];
   const size = Math.abs(value);
@@ -160,7 +156,7 @@ class Converter {
 
   #simpleText(): string {
     const [view, low] = [this.#view, this.#bytes[this.#take(1)]! & 0x1f];
-    if (low === WIDE.HALF) return floatText(halfOf(view.getUint16(this.#take(2)), 10));
+    if (low === WIDE.HALF) return floatText(view.getFloat16(this.#take(2)));
     if (low === WIDE.SINGLE) return floatText(view.getFloat32(this.#take(4)));
     if (low === WIDE.DOUBLE) return floatText(view.getFloat64(this.#take(8)));
     expect(LITERALS.has(low), DAMAGED);

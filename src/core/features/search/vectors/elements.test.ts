@@ -22,8 +22,8 @@ test.each([
 });
 
 test('FLOAT16 has the bits of IEEE 754', () => {
-  const values = [0, 1, -2, 2 ** -24, 2 ** -14, 65_504, 65_519, 65_520, 1e300];
-  const bits = [0, 0x3c00, 0xc000, 1, 0x400, 0x7bff, 0x7bff, 0x7c00, 0x7c00];
+  const values = [0, -0, -1e-30, 1, -2, 2 ** -24, 2 ** -14, 65_504, 65_519, 65_520, 1e300];
+  const bits = [0, 0, 0x8000, 0x3c00, 0xc000, 1, 0x400, 0x7bff, 0x7bff, 0x7c00, 0x7c00];
   expect(values.map((it) => bitsOf('FLOAT16', it))).toEqual(bits);
 });
 

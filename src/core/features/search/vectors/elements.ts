@@ -1,5 +1,4 @@
 /** The types of a vector's elements. A packed vector has its elements back to back, little-endian. */
-import { roundToEven } from '../../../../base/double.ts';
 
 export interface Elements {
   readonly bytes: number;
@@ -8,35 +7,7 @@ export interface Elements {
   write(view: DataView, at: number, value: number): boolean;
 }
 
-const HALF_INFINITY = 0x7c00;
-/** From here on, a number rounds to FLOAT16's infinity. */
-const HALF_OVERFLOW = 65_520;
-/** FLOAT16's smallest positive number is 1 divided by this. */
-const HALF_SCALE = 0x100_0000;
-
 const BITS = new DataView(new ArrayBuffer(4));
-
-function readHalf(view: DataView, at: number): number {
-  const bits = view.getUint16(at, true);
-  const exponent = (bits >> 10) & 31;
-  const fraction = bits & 1023;
-  let size = fraction / HALF_SCALE;
-  if (exponent === 31) size = fraction === 0 ? Number.POSITIVE_INFINITY : Number.NaN;
-  else if (exponent > 0) size = ((1024 + fraction) * (1 << (exponent - 1))) / HALF_SCALE;
-  return bits < 0x8000 ? size : -size;
-}
-
-function writeHalf(view: DataView, at: number, value: number): boolean {
-  let bits = HALF_INFINITY;
-  if (Math.abs(value) < HALF_OVERFLOW) {
-    let units = Math.abs(value) * HALF_SCALE;
-    for (bits = 0; units >= 2048; units /= 2) bits += 1024;
-    // The leading bit of the units adds one to the exponent, and so does a carry from rounding.
-    bits += roundToEven(units);
-  }
-  view.setUint16(at, value < 0 ? bits | 0x8000 : bits, true);
-  return true;
-}
 
 /** A BFLOAT16 is the upper half of a FLOAT32. */
 function readBrainFloat(view: DataView, at: number): number {
@@ -77,7 +48,15 @@ export const ELEMENTS = {
       return true;
     },
   },
-  FLOAT16: { bytes: 2, read: readHalf, write: writeHalf },
+  FLOAT16: {
+    bytes: 2,
+    read: (view, at) => view.getFloat16(at, true),
+    write(view, at, value) {
+      // The addition turns -0 into 0, which is what indexes store for it.
+      view.setFloat16(at, value + 0, true);
+      return true;
+    },
+  },
   BFLOAT16: { bytes: 2, read: readBrainFloat, write: writeBrainFloat },
   INT8: integers(-128, (view, at) => view.getInt8(at)),
   UINT8: integers(0, (view, at) => view.getUint8(at)),

@@ -11,10 +11,7 @@ import { join } from 'node:path';
 import { type Check, SECONDS_WORD } from './check.ts';
 import { ctestTally, mutantsTally, simulatorTally } from './tallies.ts';
 
-/** Two versions of TypeScript are installed, and either may own the command `tsc`. */
 const TSC = 'node node_modules/typescript-7/bin/tsc';
-/** Version 7 does not take a class from `require` as a type. */
-const TSC_6 = 'node node_modules/typescript/bin/tsc';
 const CRUISE = 'depcruise --config .dependency-cruiser.mjs';
 const SEEDS = 'node sim/cli/main.ts --jobs 2 --keep-going --json';
 const NODE_TEST = 'node --test-force-exit --test-reporter=spec';
@@ -46,7 +43,7 @@ const SOURCES = rows({ list: 'test', turn: 'shared' }, [
   { name: 'types-pure', seconds: [8, 8], run: `${TSC} -p tsconfig.pure.json`, list: 'ci' },
   { name: 'types-all', seconds: [15, 15], run: `${TSC} -p tsconfig.json` },
   { name: 'types-dashboard', seconds: [6, 6], run: `${TSC} -p ui` },
-  { name: 'types-js-client', seconds: [6, 6], run: `${TSC_6} -p clients/js` },
+  { name: 'types-js-client', seconds: [6, 6], run: `${TSC} -p clients/js` },
   { name: 'lint', seconds: [15, 15], run: 'biome check . --error-on-warnings --colors=off' },
   { name: 'file-sizes', seconds: [2, 2], run: 'node scripts/checks/file-sizes.ts', warns: true },
   { name: 'import-rules', seconds: [18, 18], run: `${CRUISE} src sim clients/js/src clients/conformance` },

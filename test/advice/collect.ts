@@ -5,7 +5,8 @@
  * parse.ts decides how many of the following words belong to it.
  */
 import { globSync, readFileSync } from 'node:fs';
-import ts from 'typescript';
+import * as ts from 'typescript-7/ast';
+import { parse } from '../tree/syntax.ts';
 
 /** Stands for a value that is put in at run time. */
 export const VALUE = '⟨VALUE⟩';
@@ -69,7 +70,7 @@ const isSum = (node: ts.Node): node is ts.BinaryExpression =>
   ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.PlusToken;
 
 function messagesOfCode(file: string, source: string): Message[] {
-  const tree = ts.createSourceFile(file, source, ts.ScriptTarget.Latest);
+  const tree = parse(source, file);
   const messages: Message[] = [];
   const add = (node: ts.Node, text: string, values: readonly ts.Node[] = []): void => {
     const { line } = tree.getLineAndCharacterOfPosition(node.getStart(tree));
@@ -79,11 +80,11 @@ function messagesOfCode(file: string, source: string): Message[] {
     if (ts.isJsxElement(node) && node.openingElement.tagName.getText(tree) === 'code') {
       add(node, `\`${node.children.map((it) => (ts.isJsxText(it) ? it.text : 'NAME')).join('')}\``);
     } else if (ts.isJsxText(node)) add(node, node.text.replace(/\s+/g, ' '));
-    else if (ts.isStringLiteralLike(node) || ts.isTemplateExpression(node) || isSum(node)) {
+    else if (ts.isStringLiteralLikeNode(node) || ts.isTemplateExpression(node) || isSum(node)) {
       const values: ts.Node[] = [];
       add(node, textOf(node, values), values);
       values.forEach(visit);
-    } else ts.forEachChild(node, visit);
+    } else node.forEachChild(visit);
   };
   visit(tree);
   return messages;
@@ -91,7 +92,7 @@ function messagesOfCode(file: string, source: string): Message[] {
 
 /** Joins the parts of a string, and adds those that are no literal to `values`. */
 function textOf(node: ts.Node, values: ts.Node[]): string {
-  if (ts.isStringLiteralLike(node)) return node.text;
+  if (ts.isStringLiteralLikeNode(node)) return node.text;
   if (isSum(node)) return textOf(node.left, values) + textOf(node.right, values);
   if (ts.isTemplateExpression(node)) {
     const spans = node.templateSpans.map((it) => textOf(it.expression, values) + it.literal.text);

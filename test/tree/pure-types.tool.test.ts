@@ -8,8 +8,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-import ts from 'typescript';
 import { expect, test } from 'vitest';
+import { compiler } from './syntax.ts';
 
 const forbidden = [
   ...['process', 'Buffer', 'console', 'performance', 'crypto', 'TextEncoder', 'fetch'],
@@ -18,14 +18,11 @@ const forbidden = [
 
 /** The names that `file` uses and the project `project` does not know. */
 function unknownNames(project: string, file: string): readonly string[] {
-  const read = ts.readConfigFile(resolve(project), ts.sys.readFile);
-  const { fileNames, options } = ts.parseJsonConfigFileContent(read.config, ts.sys, resolve('.'));
-  const program = ts.createProgram([...fileNames, file], options);
-  const source = program.getSourceFile(file);
+  const { fileNames, options } = compiler.parseConfigFile(resolve(project));
+  const program = compiler.createProgram([...fileNames, file], options);
   return program
-    .getSemanticDiagnostics(source)
-    .map((found) => ts.flattenDiagnosticMessageText(found.messageText, '\n'))
-    .flatMap((message) => /^Cannot find name '(\w+)'/.exec(message)?.[1] ?? []);
+    .getSemanticDiagnostics(file)
+    .flatMap(({ text }) => /^Cannot find name '(\w+)'/.exec(text)?.[1] ?? []);
 }
 
 test('tsconfig.pure.json knows neither Node nor the browser', () => {

@@ -1,11 +1,11 @@
 /** The purity rules: machines use no clocks, randomness, asynchrony or locales. */
 import { readFileSync } from 'node:fs';
 
-import ts from 'typescript';
+import { ModuleKind } from 'typescript-7/sync';
 import { describe, expect, test } from 'vitest';
-
 import { impurities } from './purity.ts';
 import { productFiles } from './sources.ts';
+import { compiler } from './syntax.ts';
 
 /** The parts of the simulator that use the host system. */
 const realWorld = /^sim\/(cli|conformance)\//;
@@ -38,8 +38,8 @@ describe('the machines and the simulated world', () => {
 
 test('ports contain only types', () => {
   const running = productFiles('src/ports').filter((file) => {
-    const { outputText } = ts.transpileModule(readFileSync(file, 'utf8'), {
-      compilerOptions: { module: ts.ModuleKind.ESNext, removeComments: true },
+    const { outputText } = compiler.transpileModule(readFileSync(file, 'utf8'), {
+      compilerOptions: { module: ModuleKind.ESNext, removeComments: true },
     });
     return outputText.replace(/export \{\s*\};?/, '').trim() !== '';
   });

@@ -5,7 +5,8 @@
  * It reads the syntax tree, so comments and strings may mention these. Types count too, such as a
  * `Promise<void>` in a signature.
  */
-import ts from 'typescript';
+import * as ts from 'typescript-7/ast';
+import { parse } from './syntax.ts';
 
 export type Strictness = 'machine' | 'driver';
 
@@ -24,7 +25,7 @@ const localeMember = /^(toLocale.*|localeCompare)$/;
 
 /** Each finding is `line: what`, in the order of the text. A driver may use all of Math but random. */
 export function impurities(text: string, strictness: Strictness): readonly string[] {
-  const source = ts.createSourceFile('source.ts', text, ts.ScriptTarget.Latest, true);
+  const source = parse(text);
   const found: string[] = [];
   const visit = (node: ts.Node): void => {
     const what = impurityOf(node, strictness);
@@ -32,7 +33,7 @@ export function impurities(text: string, strictness: Strictness): readonly strin
       const { line } = source.getLineAndCharacterOfPosition(node.getStart(source));
       found.push(`${line + 1}: ${what}`);
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
   visit(source);
   return found;
@@ -65,9 +66,9 @@ function isMemberName(node: ts.Identifier): boolean {
   if (ts.isQualifiedName(parent)) return parent.right === node;
   const named =
     ts.isPropertyAssignment(parent) ||
-    ts.isPropertySignature(parent) ||
+    ts.isPropertySignatureDeclaration(parent) ||
     ts.isPropertyDeclaration(parent) ||
-    ts.isMethodSignature(parent) ||
+    ts.isMethodSignatureDeclaration(parent) ||
     ts.isMethodDeclaration(parent) ||
     ts.isEnumMember(parent);
   return named && parent.name === node;

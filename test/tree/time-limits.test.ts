@@ -3,9 +3,10 @@
  * test takes many times as long as it does alone. A test's own limit would not allow for that.
  */
 import { readFileSync } from 'node:fs';
-import ts from 'typescript';
+import * as ts from 'typescript-7/ast';
 import { expect, test } from 'vitest';
 import { sourceFiles } from './sources.ts';
+import { parse } from './syntax.ts';
 
 const FOLDERS = ['src', 'sim', 'bench', 'test', 'deploy', 'ui/src', 'clients/js'];
 
@@ -29,13 +30,13 @@ function hasOwnLimit(call: ts.CallExpression, source: ts.SourceFile): boolean {
 }
 
 function linesWithOwnLimit(text: string): number[] {
-  const source = ts.createSourceFile('source.ts', text, ts.ScriptTarget.Latest);
+  const source = parse(text);
   const lines: number[] = [];
   const visit = (node: ts.Node): void => {
     if (ts.isCallExpression(node) && hasOwnLimit(node, source)) {
       lines.push(source.getLineAndCharacterOfPosition(node.getStart(source)).line + 1);
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
   visit(source);
   return lines;

@@ -1,8 +1,9 @@
 /** The rules for the views of src/node, which src/node/common.ts explains. The import rules add the order of the folders. */
 import { globSync, readFileSync } from 'node:fs';
 
-import ts from 'typescript';
+import * as ts from 'typescript-7/ast';
 import { expect, test } from 'vitest';
+import { parse } from './syntax.ts';
 
 type Sources = Readonly<Record<string, string>>;
 
@@ -12,7 +13,7 @@ const SOURCES: Sources = Object.fromEntries(
 const PICK = /^Pick<\w+Fields,(\|?'\w+')+>$/;
 
 function declarationsOf(source: string) {
-  const { statements } = ts.createSourceFile('view.ts', source, ts.ScriptTarget.Latest, true);
+  const { statements } = parse(source);
   const owned = statements
     .filter(ts.isInterfaceDeclaration)
     .filter(({ name }) => /(Fields|View)$/.test(name.text));
@@ -36,7 +37,9 @@ function violations(sources: Sources): string[] {
   for (const { owned, views } of files) {
     for (const { name, members, heritageClauses } of owned) {
       if (heritageClauses !== undefined) found.push(`${name.text} inherits`);
-      for (const field of members.map((member) => member.name!.getText())) {
+      for (const field of members.map(
+        (member) => /^(?:readonly )?(\w+)/.exec(member.getText())![1]!,
+      )) {
         if (fields.has(field)) found.push(`${field} is declared twice`);
         fields.add(field);
       }

@@ -83,4 +83,4 @@ function readPassword(path) {
   return Buffer.from(password, 'latin1');
 }
 
-module.exports = { Access };
+exports.Access = Access;

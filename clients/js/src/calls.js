@@ -213,4 +213,6 @@ class Calls {
 
 const CANCELLED = failure('CANCELLED', 'the call was cancelled');
 
-module.exports = { Call, Calls, CANCELLED };
+exports.Call = Call;
+exports.Calls = Calls;
+exports.CANCELLED = CANCELLED;

@@ -211,4 +211,4 @@ function unexpected(reply) {
   return `the node sent a reply that fits no request (${reply.kind}, seq ${reply.seq})`;
 }
 
-module.exports = { Connection };
+exports.Connection = Connection;

@@ -99,4 +99,6 @@ function silenceOf(socket, limitMs) {
   return `no answer within ${limitMs} ms${hint}`;
 }
 
-module.exports = { Dialer, failureOf, silenceOf };
+exports.Dialer = Dialer;
+exports.failureOf = failureOf;
+exports.silenceOf = silenceOf;

@@ -472,4 +472,4 @@ function asNotApplied(refusal) {
   return refusal.outcome === 'not-applied' ? refusal : failure('UNAVAILABLE', refusal.message);
 }
 
-module.exports = { Lane };
+exports.Lane = Lane;

@@ -45,4 +45,6 @@ class Members {
   }
 }
 
-module.exports = { ASK_EVERY_MS, MEMBER_LIST, Members };
+exports.ASK_EVERY_MS = ASK_EVERY_MS;
+exports.MEMBER_LIST = MEMBER_LIST;
+exports.Members = Members;

@@ -213,4 +213,5 @@ function fnv1a(key) {
   return hash >>> 0;
 }
 
-module.exports = { Pool, split };
+exports.Pool = Pool;
+exports.split = split;

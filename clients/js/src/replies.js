@@ -145,4 +145,5 @@ function decodeResult(seq, reader) {
   return { kind: 'result', seq, status, staleMs, revision: reader.u64(), value: reader.string() };
 }
 
-module.exports = { Reader, ReplyParser };
+exports.Reader = Reader;
+exports.ReplyParser = ReplyParser;

@@ -134,4 +134,6 @@ class Ring {
   }
 }
 
-module.exports = { pointOf, Ring, wyhash };
+exports.pointOf = pointOf;
+exports.Ring = Ring;
+exports.wyhash = wyhash;

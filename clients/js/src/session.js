@@ -32,4 +32,4 @@ class Session {
   }
 }
 
-module.exports = { Session };
+exports.Session = Session;

@@ -170,4 +170,4 @@ class Subscriber {
   }
 }
 
-module.exports = { Subscriber };
+exports.Subscriber = Subscriber;

@@ -148,4 +148,4 @@ class Subscription {
   }
 }
 
-module.exports = { Subscription };
+exports.Subscription = Subscription;

@@ -1,7 +1,7 @@
 /** Every small text file works as people save it, or its refusal names the encoding. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { describe, expect, test } from 'vitest';
 import { Identities, Recipients } from '../backup/encryption/keys.ts';
 import { passwordOf, pemsOf } from '../client/access.ts';
@@ -33,7 +33,7 @@ type Save = (text: string) => string;
 
 const issued = await (await TestAuthority.create(folder)).user('app');
 const [ca, cert, key] = [issued.ca, issued.cert, issued.key].map((it) => readFileSync(it, 'utf8'));
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 const recipient = await identityToRecipient(identity);
 
 /** Each reads files that `save` has written, and returns what it has understood. */

@@ -223,8 +223,9 @@ test("a node's failure passes through the encryption, and leaves no file", async
   expect(place.files.size).toBe(0);
 });
 
-test('a post-quantum key works', async () => {
+test('a post-quantum key works, but not beside a classic one', async () => {
   const { key, file } = await keyPair('hybrid', generateHybridIdentity);
+  await expect(keysOf({ encryptTo: [one.key, key] })).rejects.toThrow('both be post-quantum');
   const { recipients, identities } = await keysOf({ encryptTo: [key], identity: [file] });
   expect(identities!.labels).toEqual(recipients!.labels);
   expect(await identities!.decrypt(await recipients!.encrypt(Uint8Array.of(7)))).toEqual(

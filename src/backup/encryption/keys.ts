@@ -71,6 +71,9 @@ async function keysIn(flag: string, file: string): Promise<{ key: string; where:
   return keys;
 }
 
+/** One classic key would undo the protection of the others, so age refuses a file with both kinds. */
+const isPostQuantum = (key: string): boolean => key.startsWith('age1pq1');
+
 export class Recipients {
   readonly labels: readonly string[];
   readonly #encrypter: Encrypter;
@@ -91,6 +94,8 @@ export class Recipients {
         if (PRIVATE_KEY.test(key)) throw badKey(`${where} is a private key, not a public one`);
         const invalid = badKey(`${where} is not a public key from age-keygen`);
         if (!PUBLIC_KEY.test(key)) throw invalid;
+        if (publicKeys.some((other) => isPostQuantum(other) !== isPostQuantum(key)))
+          throw badKey(`${where} and an earlier key must both be post-quantum, or neither`);
         try {
           encrypter.addRecipient(key);
           // The library refuses some keys only when it uses them.

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { issue, newAuthority } from '../../../src/runtime/tls/authority.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { REPOSITORY } from '../harness/programs.ts';
@@ -14,7 +14,7 @@ import { Release, type Site } from './site.ts';
 
 export const { RCLONE = join(REPOSITORY, 'build/rclone/bin/rclone') } = process.env;
 const S3 = '10.0.0.1:9000';
-const IDENTITIES = [await generateIdentity(), await generateIdentity()];
+const IDENTITIES = [await generateX25519Identity(), await generateX25519Identity()];
 
 const createSecret = ({ api }: Site, name: string, stringData: object) =>
   api('secrets', 'POST', { metadata: { name }, stringData });

@@ -6,7 +6,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { start } from '../../../scripts/package/run.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
@@ -127,7 +127,7 @@ async function exerciseLibraries(installation: Installation, cluster: Cluster): 
   const csv = await kv(installation, 'export', '--format', 'csv', '--nodes', nodes);
   assert.match(csv, /^0,greeting,hello,,/m);
   const [backup, keyFile] = [join(cluster.folder, 'today.apexkv'), join(cluster.folder, 'age.key')];
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   writeFileSync(keyFile, identity);
   const key = await identityToRecipient(identity);
   await kv(installation, 'backup', 'create', backup, '--encrypt-to', key, '--nodes', nodes);

@@ -147,9 +147,9 @@ napi_value load_start(napi_env env, napi_callback_info info) {
   const Span prefix = bytes_of(env, property(env, access, "keyPrefix"));
   plan.key_prefix.assign(prefix.data, prefix.data + prefix.size);
   if (napi_value settings = property(env, access, "tls"); !is_null(env, settings)) {
-    std::string problem;
-    plan.tls = context_of(env, settings, &problem);
-    if (plan.tls == nullptr) return text(env, problem);
+    auto context = context_of(env, settings);
+    if (!context) return text(env, context.error());
+    plan.tls = std::move(*context);
   }
   napi_value names = property(env, access, "serverNames");
   auto binding = std::make_unique<LoadBinding>();

@@ -132,14 +132,6 @@ void ready(uv_poll_t* watcher, int status, int) {
   if (count > 0 || binding.is_ending) call_back(binding, count);
 }
 
-int open_net(const net::PollerConfig& config, const net::Tables& tables, bool is_threaded,
-             std::unique_ptr<net::Net>* made) {
-  if (is_threaded) return net::NetThread::open(config, tables, made);
-  std::unique_ptr<net::Poller> poller;
-  const int error = net::Poller::open(config, tables, &poller);
-  *made = std::move(poller);
-  return error;
-}
 
 // open(config, records, inBytes, orders, outBytes, onBatch, isThreaded) → the poller, or a
 // negative errno
@@ -155,11 +147,14 @@ napi_value open(napi_env env, napi_callback_info info) {
   tables.orders = items_of<double>(env, arguments[3], &count);
   tables.orders_max = count / net::kRecordDoubles;
   tables.out_bytes = items_of<std::uint8_t>(env, arguments[4], &tables.out_bytes_max);
-  auto binding = std::make_unique<NetBinding>();
+  const net::PollerConfig config = config_of(numbers);
   const bool is_threaded = is_true(env, arguments[6]);
-  const int error = open_net(config_of(numbers), tables, is_threaded, &binding->poller);
-  if (error != 0) return number(env, error);
+  auto poller =
+      is_threaded ? net::NetThread::open(config, tables) : net::Poller::open(config, tables);
+  if (!poller) return number(env, poller.error());
 
+  auto binding = std::make_unique<NetBinding>();
+  binding->poller = std::move(*poller);
   binding->env = env;
   uv_loop_t* loop = nullptr;
   must(napi_get_uv_event_loop(env, &loop), "net.open");
@@ -263,11 +258,9 @@ napi_value set_target(napi_env env, napi_callback_info info) {
 // setTls(poller, settings) → why they cannot be used, or ''
 napi_value set_tls(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "net.setTls");
-  std::string problem;
-  if (auto context = context_of(env, arguments[1], &problem)) {
-    poller_of(env, arguments[0]).set_tls(std::move(context));
-  }
-  return text(env, problem);
+  auto context = context_of(env, arguments[1]);
+  if (context) poller_of(env, arguments[0]).set_tls(std::move(*context));
+  return text(env, context.error_or(""));
 }
 
 // openReader(poller, shared): `shared` is a Float64Array with the layout of reader::Shared.

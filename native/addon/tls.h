@@ -9,16 +9,14 @@
 
 namespace apex::addon {
 
-// `settings` is a `NativeTlsSettings` (src/runtime/native/tls.ts). Null: `problem` says why.
-inline std::shared_ptr<const tls::Context> context_of(napi_env env, napi_value settings,
-                                                      std::string* problem) {
+// `settings` is a `NativeTlsSettings` (src/runtime/native/tls.ts). 
+inline auto context_of(napi_env env, napi_value settings) {
   const auto text = [&](const char* name) { return text_of(env, property(env, settings, name)); };
   return tls::Context::make({{text("cert"), text("key")},
                              {text("publicCert"), text("publicKey")},
                              text("ca"),
                              text("peerName"),
-                             text("ciphers")},
-                            problem);
+                             text("ciphers")});
 }
 
 }  // namespace apex::addon

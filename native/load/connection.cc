@@ -49,13 +49,13 @@ bool Connection::parse(std::span<const uint8_t> bytes, Take&& take) {
 // ---- lifecycle
 
 int Connection::connect(uint64_t now) {
-  base::UniqueFd opened;
-  if (const int error = net::open_connection(share_.address, &opened); error != 0) return error;
+  auto opened = net::open_connection(share_.address);
+  if (!opened) return opened.error();
   epoll_event event = {};
   event.events = EPOLLIN | EPOLLOUT;
   event.data.ptr = this;
-  if (epoll_ctl(shared_.epoll, EPOLL_CTL_ADD, opened.get(), &event) != 0) return -errno;
-  fd_ = std::move(opened);
+  if (epoll_ctl(shared_.epoll, EPOLL_CTL_ADD, opened->get(), &event) != 0) return -errno;
+  fd_ = std::move(*opened);
   is_watching_writable_ = true;
   heard_at_ = now;
   phase_ = Phase::connecting;

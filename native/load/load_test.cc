@@ -34,7 +34,9 @@ class Server final {
       : fate_of_(std::move(fate_of)), wire_(wire) {
     apex::net::Address address;
     CHECK(apex::net::parse_address("127.0.0.1", 0, &address));
-    CHECK_EQUAL(apex::net::open_listening(address, &listener_), 0);
+    auto opened = apex::net::open_listening(address);
+    CHECK_EQUAL(opened.error_or(0), 0);
+    listener_ = std::move(*opened);
     CHECK(apex::net::local_address(listener_.get(), &address_));
     CHECK_EQUAL(thread_.start("server", [this] { serve(); }), 0);
   }

@@ -15,19 +15,21 @@ constexpr auto kCheckInterval = std::chrono::milliseconds(50);
 
 }  // namespace
 
-int NetThread::open(const PollerConfig& config, const Tables& tables, std::unique_ptr<Net>* net) {
+std::expected<std::unique_ptr<Net>, int> NetThread::open(const PollerConfig& config,
+                                                         const Tables& tables) {
   std::unique_ptr<NetThread> made(new NetThread(tables));
-  if (const int error = made->caller_notifier_.open(); error != 0) return -error;
-  if (const int error = made->thread_notifier_.open(); error != 0) return -error;
-  if (const int error = Poller::open(config, tables, &made->poller_); error != 0) return error;
+  if (const int error = made->caller_notifier_.open(); error != 0) return std::unexpected(-error);
+  if (const int error = made->thread_notifier_.open(); error != 0) return std::unexpected(-error);
+  auto poller = Poller::open(config, tables);
+  if (!poller) return std::unexpected(poller.error());
+  made->poller_ = std::move(*poller);
   for (size_t n = 0; n < kInBatches; n++) made->free_.push(std::make_unique<InBatch>(tables));
   made->acquire_batch();
   NetThread* const self = made.get();
   if (const int error = made->thread_.start("apex-net", [self] { self->run(); }); error != 0) {
-    return -error;
+    return std::unexpected(-error);
   }
-  *net = std::move(made);
-  return 0;
+  return made;
 }
 
 NetThread::NetThread(const Tables& tables) : tables_(tables) {}

@@ -20,6 +20,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <deque>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -35,8 +36,9 @@ namespace apex::net {
 
 class NetThread final : public Net {
  public:
-  // 0, or a negative errno: no descriptors, or no thread.
-  static int open(const PollerConfig& config, const Tables& tables, std::unique_ptr<Net>* net);
+  // The error is a negative errno: no descriptors, or no thread.
+  static std::expected<std::unique_ptr<Net>, int> open(const PollerConfig& config,
+                                                       const Tables& tables);
   ~NetThread() override;
 
   int fd() const override { return caller_notifier_.fd(); }

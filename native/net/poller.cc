@@ -17,18 +17,17 @@ base::UniqueFd open_reserve() { return base::UniqueFd(::open("/dev/null", O_RDON
 
 }  // namespace
 
-int Poller::open(const PollerConfig& config, const Tables& tables,
-                 std::unique_ptr<Poller>* poller) {
+std::expected<std::unique_ptr<Poller>, int> Poller::open(const PollerConfig& config,
+                                                         const Tables& tables) {
   std::unique_ptr<Poller> made(new Poller(config, tables));
   made->epoll_ = base::UniqueFd(epoll_create1(EPOLL_CLOEXEC));
-  if (!made->epoll_.is_open()) return -errno;
+  if (!made->epoll_.is_open()) return std::unexpected(-errno);
   made->reserve_ = open_reserve();
-  if (!made->reserve_.is_open()) return -errno;
-  if (const int error = made->deadlines_.open(); error != 0) return error;
+  if (!made->reserve_.is_open()) return std::unexpected(-errno);
+  if (const int error = made->deadlines_.open(); error != 0) return std::unexpected(error);
   const int error = made->watch(made->deadlines_.fd(), kTimerId, EPOLLIN, true);
-  if (error != 0) return error;
-  *poller = std::move(made);
-  return 0;
+  if (error != 0) return std::unexpected(error);
+  return made;
 }
 
 Poller::Poller(const PollerConfig& config, const Tables& tables)
@@ -195,8 +194,10 @@ void Poller::run_deadlines() {
 // ---- listeners
 
 int Poller::open_listener(ListenerName name, const Address& address, bool may_be_peer) {
+  auto fd = open_listening(address);
+  if (!fd) return fd.error();
   Listener listener;
-  if (const int error = open_listening(address, &listener.fd); error != 0) return error;
+  listener.fd = std::move(*fd);
   listener.may_be_peer = may_be_peer;
   const uint64_t id = kListenerId + static_cast<uint64_t>(name);
   const uint32_t interest = is_started_ ? uint32_t{EPOLLIN} : 0;
@@ -320,11 +321,11 @@ void Poller::dial(uint64_t id, const uint8_t* bytes, size_t size, Security secur
 }
 
 int Poller::begin_dial(uint64_t id, const Address& address, Security security) {
-  base::UniqueFd fd;
-  if (const int error = open_connection(address, &fd); error != 0) return error;
-  const int raw = fd.get();
+  auto fd = open_connection(address);
+  if (!fd) return fd.error();
+  const int raw = fd->get();
   tune(raw, config_.dialled_keep_alive_seconds);
-  Connection& connection = insert(id, std::move(fd), Role::link);
+  Connection& connection = insert(id, std::move(*fd), Role::link);
   connection.is_connecting = true;
   connection.security = security;
   connection.interest = EPOLLOUT;

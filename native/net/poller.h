@@ -20,6 +20,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <expected>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -40,9 +41,9 @@ inline constexpr uint64_t kListenerId = kTimerId - 3;  // and the one after it
 
 class Poller final : public Net, private reader::Outlet {
  public:
-  // 0, or a negative errno.
-  static int open(const PollerConfig& config, const Tables& tables,
-                  std::unique_ptr<Poller>* poller);
+  // The error is a negative errno.
+  static std::expected<std::unique_ptr<Poller>, int> open(const PollerConfig& config,
+                                                          const Tables& tables);
 
   int fd() const override { return epoll_.get(); }
   bool is_up() override { return true; }

@@ -159,12 +159,12 @@ bool Poller::discard(Connection& connection) {
 // ---- gossip
 
 int Poller::open_gossip(const Address& address) {
-  base::UniqueFd fd;
-  if (const int error = open_datagrams(address, &fd); error != 0) return error;
-  if (const int error = watch(fd.get(), kGossipId, EPOLLIN, true); error != 0) return error;
+  auto fd = open_datagrams(address);
+  if (!fd) return fd.error();
+  if (const int error = watch(fd->get(), kGossipId, EPOLLIN, true); error != 0) return error;
   Address bound;
-  if (!local_address(fd.get(), &bound)) return -errno;
-  gossip_ = std::move(fd);
+  if (!local_address(fd->get(), &bound)) return -errno;
+  gossip_ = std::move(*fd);
   return port_of(bound);
 }
 

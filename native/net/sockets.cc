@@ -20,13 +20,12 @@ void set_int(int fd, int level, int name, int value) {
   (void)setsockopt(fd, level, name, &value, sizeof value);
 }
 
-int open_bound(const Address& address, int type, base::UniqueFd* fd) {
+std::expected<base::UniqueFd, int> open_bound(const Address& address, int type) {
   base::UniqueFd opened(socket(address.family(), type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!opened.is_open()) return -errno;
+  if (!opened.is_open()) return std::unexpected(-errno);
   if (type == SOCK_STREAM) set_int(opened.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-  if (bind(opened.get(), address.get(), address.bytes) != 0) return -errno;
-  *fd = std::move(opened);
-  return 0;
+  if (bind(opened.get(), address.get(), address.bytes) != 0) return std::unexpected(-errno);
+  return opened;
 }
 
 // Linux reports a new connection's pending error as an error of accept(2). The listener is fine.
@@ -60,29 +59,25 @@ ssize_t receive_with(int flags, int fd, uint8_t* bytes, size_t size) {
 
 }  // namespace
 
-int open_listening(const Address& address, base::UniqueFd* fd) {
-  base::UniqueFd opened;
-  const int error = open_bound(address, SOCK_STREAM, &opened);
-  if (error != 0) return error;
-  if (listen(opened.get(), kBacklog) != 0) return -errno;
-  *fd = std::move(opened);
-  return 0;
+std::expected<base::UniqueFd, int> open_listening(const Address& address) {
+  auto opened = open_bound(address, SOCK_STREAM);
+  if (opened && listen(opened->get(), kBacklog) != 0) return std::unexpected(-errno);
+  return opened;
 }
 
-int open_datagrams(const Address& address, base::UniqueFd* fd) {
-  return open_bound(address, SOCK_DGRAM, fd);
+std::expected<base::UniqueFd, int> open_datagrams(const Address& address) {
+  return open_bound(address, SOCK_DGRAM);
 }
 
-int open_connection(const Address& address, base::UniqueFd* fd) {
+std::expected<base::UniqueFd, int> open_connection(const Address& address) {
   base::UniqueFd opened(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!opened.is_open()) return -errno;
+  if (!opened.is_open()) return std::unexpected(-errno);
   // EINTR leaves a connection attempt under way, as EINPROGRESS does.
   if (connect(opened.get(), address.get(), address.bytes) != 0 && errno != EINPROGRESS &&
       errno != EINTR) {
-    return -errno;
+    return std::unexpected(-errno);
   }
-  *fd = std::move(opened);
-  return 0;
+  return opened;
 }
 
 int connect_result(int fd) {

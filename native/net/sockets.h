@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 
 #include "base/unique_fd.h"
 #include "net/address.h"
@@ -15,13 +16,13 @@
 namespace apex::net {
 
 // Listening, non-blocking. SO_REUSEADDR, so that a restarted node gets its port back.
-int open_listening(const Address& address, base::UniqueFd* fd);
+std::expected<base::UniqueFd, int> open_listening(const Address& address);
 
 // Bound exclusively, non-blocking.
-int open_datagrams(const Address& address, base::UniqueFd* fd);
+std::expected<base::UniqueFd, int> open_datagrams(const Address& address);
 
 // Connecting; ready for writing when that has succeeded or failed (see `connect_result`).
-int open_connection(const Address& address, base::UniqueFd* fd);
+std::expected<base::UniqueFd, int> open_connection(const Address& address);
 int connect_result(int fd);
 
 // No delay, and keep-alive after `keep_alive_seconds` of silence.

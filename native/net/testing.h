@@ -101,13 +101,9 @@ class Bench {
         out_(1 << 20) {
     const Tables tables = {records_.data(), 4096, in_.data(),  in_.size(),
                            orders_.data(),  1024, out_.data(), out_.size()};
-    if (is_threaded()) {
-      CHECK_EQUAL(NetThread::open(config, tables, &poller), 0);
-    } else {
-      std::unique_ptr<Poller> made;
-      CHECK_EQUAL(Poller::open(config, tables, &made), 0);
-      poller = std::move(made);
-    }
+    auto made = is_threaded() ? NetThread::open(config, tables) : Poller::open(config, tables);
+    CHECK_EQUAL(made.error_or(0), 0);
+    poller = std::move(*made);
   }
 
   // The same tests are run for both (sources.cmake).

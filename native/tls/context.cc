@@ -97,14 +97,12 @@ bool configure(const Settings& settings, const Credentials& credentials, SslCont
 
 }  // namespace
 
-std::shared_ptr<const Context> Context::make(const Settings& settings, std::string* problem) {
-  *problem = openssl().problem;
-  if (!problem->empty()) return nullptr;
+std::expected<std::shared_ptr<const Context>, std::string> Context::make(const Settings& settings) {
+  if (!openssl().problem.empty()) return std::unexpected(openssl().problem);
   openssl().ERR_clear_error();
   std::shared_ptr<Context> made(new Context());
   if (made->load(settings)) return made;
-  *problem = take_error("OpenSSL gave no reason");
-  return nullptr;
+  return std::unexpected(take_error("OpenSSL gave no reason"));
 }
 
 Context::~Context() {

@@ -6,6 +6,7 @@
 //    certificate once, and to the authorities of that moment.
 #pragma once
 
+#include <expected>
 #include <memory>
 #include <string>
 
@@ -36,8 +37,7 @@ struct Settings {
 
 class Context final {
  public:
-  // Null: `problem` says why.
-  static std::shared_ptr<const Context> make(const Settings& settings, std::string* problem);
+  static std::expected<std::shared_ptr<const Context>, std::string> make(const Settings& settings);
   ~Context();
   Context(const Context&) = delete;
   Context& operator=(const Context&) = delete;

@@ -70,9 +70,7 @@ TEST("a key that does not fit, and text that is no certificate, are refused") {
   Settings no_authority = pki.settings(&pki.node);
   no_authority.authorities = "text";
   for (const Settings& settings : {other_key, no_authority}) {
-    std::string problem;
-    CHECK(Context::make(settings, &problem) == nullptr);
-    CHECK(!problem.empty());
+    CHECK(!Context::make(settings).error_or("").empty());
     CHECK_EQUAL(openssl().ERR_peek_error(), 0);
   }
 }

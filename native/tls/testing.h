@@ -99,10 +99,9 @@ class Holder final {
 };
 
 inline std::shared_ptr<const Context> context_of(const Settings& settings) {
-  std::string problem;
-  auto made = Context::make(settings, &problem);
-  CHECK_EQUAL(problem, "");
-  return made;
+  const auto made = Context::make(settings);
+  CHECK_EQUAL(made.error_or(""), "");
+  return made.value_or(nullptr);
 }
 
 // An authority, and a certificate of it for a node and one for a user.

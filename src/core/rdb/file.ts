@@ -3,7 +3,7 @@ import { getU32 } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { Job } from '../budget/job.ts';
 import { CRC_BYTES } from './crc64.ts';
-import { ENCODING, expect, isKnownVersion, OPCODE, VERSION } from './format.ts';
+import { ENCODING, expect, isReadByTools, OPCODE, VERSION } from './format.ts';
 import type { RdbInput } from './input.ts';
 import { moduleNameOf, skipModuleItems } from './modules.ts';
 import type { RdbOutput } from './output.ts';
@@ -71,10 +71,7 @@ export function* readFile(
   input.beginChecksum();
   const version = versionIn(yield* input.bytes(HEADER_BYTES));
   expect(version !== null, 'it is no RDB file');
-  expect(
-    isKnownVersion(version) || version === VERSION.TEMPLATES,
-    `it has version ${version}, which is newer than those known here`,
-  );
+  expect(isReadByTools(version), `it has version ${version}, which is newer than those known here`);
   const key = { database: 0, expiresAtMs: null as number | null };
   const templates = new Templates();
   for (let first = yield* input.byte(); first !== OPCODE.END; first = yield* input.byte()) {

@@ -25,6 +25,9 @@ export const VERSION = {
 export const isKnownVersion = (version: number): boolean =>
   version <= VERSION.REDIS || version === VERSION.VALKEY;
 
+export const isReadByTools = (version: number): boolean =>
+  isKnownVersion(version) || version === VERSION.TEMPLATES;
+
 /** The byte before a value. */
 export const ENCODING = {
   STRING: 0,

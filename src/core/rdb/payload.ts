@@ -4,7 +4,7 @@ import type { Job } from '../budget/job.ts';
 import { type Meter, UNMETERED } from '../budget/meter.ts';
 import type { RespWriter } from '../commands/writer.ts';
 import { CRC_BYTES, Crc64 } from './crc64.ts';
-import { expect, isKnownVersion, PIECE_BYTES, VERSION } from './format.ts';
+import { expect, isKnownVersion, isReadByTools, PIECE_BYTES, VERSION } from './format.ts';
 import { RdbInput } from './input.ts';
 import { RdbOutput } from './output.ts';
 import type { Field } from './parts.ts';
@@ -50,25 +50,33 @@ export function inputOf({ body }: Payload, meter: Meter, stringBytesMax: number)
   return input;
 }
 
-/** Returns a payload of Redis 8.10 in a version that RESTORE reads, and any other as it is. It may refuse. */
-export function* withoutTemplate(bytes: Uint8Array): Job<Uint8Array> {
-  if (versionOf(bytes) !== VERSION.TEMPLATES) return bytes;
-  const payload = yield* openPayload(bytes, UNMETERED, () => true);
-  expect(payload !== null, 'its checksum is wrong');
-  const input = inputOf(payload, UNMETERED, Number.MAX_SAFE_INTEGER);
-  const reader = new Templates().readerOf(yield* input.byte(), payload.version);
-  const [chunks, items]: [Uint8Array[], Field[]] = [[], []];
+/** Returns a payload with the body that `write` makes of its old one, in a version that RESTORE reads. It may refuse. */
+export function* rewritePayload(
+  bytes: Uint8Array,
+  write: (input: RdbInput, output: RdbOutput) => Job,
+): Job<Uint8Array> {
+  const payload = yield* openPayload(bytes, UNMETERED, isReadByTools);
+  expect(payload !== null, 'its version or its checksum is wrong');
+  const chunks: Uint8Array[] = [];
   const output = new RdbOutput(UNMETERED, (source, at, count) =>
     chunks.push(new Uint8Array(source.subarray(at, at + count))),
   );
-  if (reader === null) output.bytes(payload.body);
-  else {
-    yield* reader.read(input, (part) => items.push(part as Field));
-    yield* writeBody(output, { type: 'hash', hasTimes: false, count: items.length, items });
-  }
-  output.u16(VERSION.REDIS);
+  yield* write(inputOf(payload, UNMETERED, Number.MAX_SAFE_INTEGER), output);
+  output.u16(payload.version === VERSION.TEMPLATES ? VERSION.REDIS : payload.version);
   output.end();
   return concatBytes(chunks);
+}
+
+/** Returns a payload of Redis 8.10 in a version that RESTORE reads, and any other as it is. It may refuse. */
+export function* withoutTemplate(bytes: Uint8Array): Job<Uint8Array> {
+  if (versionOf(bytes) !== VERSION.TEMPLATES) return bytes;
+  return yield* rewritePayload(bytes, function* (input, output) {
+    const reader = new Templates().readerOf(yield* input.byte(), VERSION.TEMPLATES);
+    if (reader === null) return output.bytes(bytes.subarray(0, -FOOTER_BYTES));
+    const items: Field[] = [];
+    yield* reader.read(input, (part) => items.push(part as Field));
+    yield* writeBody(output, { type: 'hash', hasTimes: false, count: items.length, items });
+  });
 }
 
 /** Writes a payload as a bulk string. `write` returns the version that its body needs. */

@@ -48,5 +48,7 @@ test.each([
   expect(partsOf(payload)).toBeNull();
   const converted = partsOf(complete(withoutTemplate(payload))) as { parts: FileEvent[] };
   expect(fieldsIn(converted.parts)).toBe('a,x,b,7');
-  expect(complete(orRefusal(withoutTemplate(payload.with(1, 9))))).toBe('its checksum is wrong');
+  expect(complete(orRefusal(withoutTemplate(payload.with(1, 9))))).toBe(
+    'its version or its checksum is wrong',
+  );
 });

@@ -20,7 +20,7 @@ export class Templates {
   *add(input: RdbInput): Job {
     const id = yield* input.length();
     expect(!this.#namesById.has(id), 'two templates of hashes have one id');
-    this.#namesById.set(id, yield* readStrings(input));
+    this.#namesById.set(id, yield* readNames(input, NAMES.STRINGS));
   }
 
   /** Null: the encoding is not that of a hash with a template. */
@@ -33,7 +33,8 @@ export class Templates {
   *#read(input: RdbInput, encoding: number, sink: Sink): Job {
     let names: Uint8Array[] | null = null;
     if (encoding === ENCODING.TEMPLATE_ID) names = this.#namesOf(yield* input.length());
-    else if (encoding !== ENCODING.TEMPLATE_ID_LISTPACK) names = yield* readNames(input);
+    else if (encoding !== ENCODING.TEMPLATE_ID_LISTPACK)
+      names = yield* readNames(input, yield* input.length());
     if (encoding === ENCODING.TEMPLATE || encoding === ENCODING.TEMPLATE_ID) {
       for (const name of names!) {
         sink(field(name, yield* input.string(), null));
@@ -60,22 +61,12 @@ export class Templates {
   }
 }
 
-function* readNames(input: RdbInput): Job<Uint8Array[]> {
-  const form = yield* input.length();
-  if (form === NAMES.STRINGS) return yield* readStrings(input);
-  expect(form === NAMES.LISTPACK, 'a template has an unknown form');
-  const names = Array.from(listpackItems(yield* input.string()), bytesOf);
-  expect(names.length > 0, 'a template has no field');
-  return names;
-}
-
-/** The names are copied, because a view would keep a whole chunk of the file. */
-function* readStrings(input: RdbInput): Job<Uint8Array[]> {
-  const names: Uint8Array[] = [];
-  for (let left = yield* input.length(); left > 0; left--) {
-    const name = yield* input.string();
-    names.push(name === TOO_LONG ? name : new Uint8Array(name));
-  }
+function* readNames(input: RdbInput, form: number): Job<Uint8Array[]> {
+  expect(form <= NAMES.STRINGS, 'a template has an unknown form');
+  const isPacked = form === NAMES.LISTPACK;
+  const names = isPacked ? Array.from(listpackItems(yield* input.string()), bytesOf) : [];
+  for (let left = isPacked ? 0 : yield* input.length(); left > 0; left--)
+    names.push(yield* input.string());
   expect(names.length > 0, 'a template has no field');
   return names;
 }

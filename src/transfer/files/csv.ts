@@ -8,7 +8,7 @@ import { stringify } from 'csv-stringify/sync';
 import { attempt } from '../../base/attempt.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { guarded, UNSAFE_CHARACTER, unguarded } from './cells.ts';
-import { KeyLines } from './json-reader.ts';
+import { partInCell } from './json-reader.ts';
 import {
   atLine,
   bufferOf,
@@ -94,7 +94,6 @@ interface Header {
 export async function* readCsv(file: TextFile, note: Note): AsyncGenerator<ReadRecord> {
   const header = await findHeader(file, note);
   const { delimiter, rowEnds, cells, names } = header;
-  const values = new KeyLines(note);
   // If the header has spaces around its names, they are layout.
   const trim = cells.some((cell) => cell.trim() !== cell);
   /** Where the next row starts. The parser counts the lines on which rows end. */
@@ -117,7 +116,7 @@ export async function* readCsv(file: TextFile, note: Note): AsyncGenerator<ReadR
       const line = starts.shift()!;
       if (line === header.line || row.every((cell) => cell.trim() === '')) continue;
       if (row.every(isName)) note('header', `line ${line} repeats the header, and is ignored`);
-      else yield atLine(line, () => recordOf(row, { header, values, note }, line));
+      else yield atLine(line, () => recordOf(row, header, line, note));
     }
   } catch (error) {
     throw error instanceof CsvError ? faultOf(error, header, next) : error;
@@ -172,17 +171,7 @@ function checkHeader({ cells, names, line }: Header): void {
   if (at >= 0) throw new FileFault(`the header has the column ${shown(cells[at]!)} twice`, line);
 }
 
-interface Reading {
-  readonly header: Header;
-  readonly values: KeyLines;
-  readonly note: Note;
-}
-
-function recordOf(
-  row: readonly string[],
-  { header, values, note }: Reading,
-  line: number,
-): ReadRecord {
+function recordOf(row: readonly string[], header: Header, line: number, note: Note): ReadRecord {
   const { names, delimiter } = header;
   const width = names.findLastIndex((name) => name !== '') + 1;
   const isShort = row.length <= Math.max(names.indexOf('key'), names.indexOf('value'));
@@ -218,7 +207,7 @@ function recordOf(
     line,
     db: databaseIn(cell('db')),
     key: bytes('key'),
-    part: values.partIn(cell('type'), bytes('value')),
+    part: partInCell(cell('type'), bytes('value'), note),
     expiresAt: expiryIn((name) => unguarded(cell(name)), note),
     end: 'last',
   };

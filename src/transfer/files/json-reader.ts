@@ -49,25 +49,24 @@ export async function* readJsonLines(
   onLost = (): void => {},
 ): AsyncGenerator<ReadRecord> {
   const parser = new KeyLines(note);
-  function parse(given: string, line: number): ReadRecord[] {
-    // This also drops the byte-order mark of a file that was appended.
-    const text = given.trim();
-    if (text === SAVED_WRITES_MARK) onLost();
-    else if (LOST.test(text)) {
-      onLost();
-      note('lost', `line ${line} and the others with "lost" are left out; apply them by hand`);
-    } else if (DECLARATION.test(text)) {
-      declarations.push(atLine(line, () => declarationOf(text, note)));
-    } else if (text !== '') return [parser.read(text, line)];
-    return [];
+  for await (const items of itemsIn(file)) {
+    for (const [given, line] of items) {
+      // This also drops the byte-order mark of a file that was appended.
+      const text = given.trim();
+      if (text === SAVED_WRITES_MARK) onLost();
+      else if (LOST.test(text)) {
+        onLost();
+        note('lost', `line ${line} and the others with "lost" are left out; apply them by hand`);
+      } else if (DECLARATION.test(text)) {
+        declarations.push(atLine(line, () => declarationOf(text, note)));
+      } else if (text !== '') yield parser.read(text, line);
+    }
   }
-  for await (const items of itemsIn(file))
-    for (const item of items) for (const it of parse(...item)) yield it;
   parser.end();
 }
 
 /** Reads the lines that hold keys. */
-export class KeyLines {
+class KeyLines {
   readonly #note: Note;
   /** The previous record, if the next line must continue its key. */
   #open: ReadRecord | null = null;
@@ -79,18 +78,9 @@ export class KeyLines {
   }
 
   read(text: string, line: number): ReadRecord {
-    const record = atLine(line, () => this.#recordOf(new Fields(jsonOf(text), 'the line'), line));
+    const record = atLine(line, () => this.recordOf(new Fields(jsonOf(text), 'the line'), line));
     this.#open = record.end === 'more' ? record : null;
     return record;
-  }
-
-  /** Reads the value of a whole key from a cell of CSV, in which a collection is JSON. */
-  partIn(typeText: string, cell: Uint8Array): Part {
-    const type = typeOf(typeText);
-    if (type === 'string') return { type, value: cell };
-    const text = bufferOf(cell).toString();
-    const value = isOneValue(type) ? text : attempt(() => parseJson(text));
-    return this.#recordOf(new Fields({ key: '', type, value: value ?? text }, 'the row'), 0).part;
   }
 
   end(): void {
@@ -98,7 +88,7 @@ export class KeyLines {
     throw new FileFault('"more" promises a further line, so the file is cut off', this.#open.line);
   }
 
-  #recordOf(fields: Fields, line: number): ReadRecord {
+  recordOf(fields: Fields, line: number): ReadRecord {
     const db = databaseIn(fields.text('db'));
     const key = bytesOf(fields.required('key'), 'the key');
     const type = typeOf(fields.text('type'));
@@ -149,6 +139,15 @@ export class KeyLines {
         return addedPartOf(dataTypeNamed(type)!, value);
     }
   }
+}
+
+/** Reads the value of a whole key from a cell of CSV, in which a collection is JSON. */
+export function partInCell(typeText: string, cell: Uint8Array, note: Note): Part {
+  const type = typeOf(typeText);
+  if (type === 'string') return { type, value: cell };
+  const text = bufferOf(cell).toString();
+  const value = isOneValue(type) ? text : (attempt(() => parseJson(text)) ?? text);
+  return new KeyLines(note).recordOf(new Fields({ key: '', type, value }, 'the row'), 0).part;
 }
 
 function declarationOf(text: string, note: Note): Declaration {

@@ -61,11 +61,8 @@ export class Fields {
   /** Throws if an unread field could change the key. */
   noteUnread(note: Note): void {
     for (const [plain, [name, value]] of this.#unread) {
-      demandHarmless(
-        'field',
-        name,
-        typeof value === 'string' ? value : JSON.stringify(value ?? -1),
-      );
+      const text = typeof value === 'string' ? value : JSON.stringify(value ?? -1);
+      demandHarmless('field', name, text);
       note(plain, `the field ${shown(name)} is ignored`);
     }
   }
@@ -105,25 +102,21 @@ export function bytesOf(json: Json, what: string): Uint8Array {
 }
 
 /** The two members of an object that stands for a pair, as RIOT and the GUIs name them. */
-const PAIR_NAMES = [
-  ['value', 'score'],
-  ['member', 'score'],
-  ['field', 'value'],
-  ['key', 'value'],
-] as const;
+const PAIR_NAMES = ['value score', 'member score', 'field value', 'key value'].map((it) =>
+  it.split(' '),
+);
 
 /** Reads names and values from an array of pairs, or from an object. */
 export function pairsOf(json: Json, what: string): [Json, Json][] {
   if (isObject(json)) return Object.entries(json);
-  const fault = () => new FileFault(`${what} must be an array of pairs, or an object`);
-  if (!Array.isArray(json)) throw fault();
-  return json.map((item) => {
-    if (Array.isArray(item) && item.length === 2) return item as [Json, Json];
-    if (!isObject(item) || Object.keys(item).length !== 2) throw fault();
-    const names = PAIR_NAMES.find((pair) => pair.every((name) => name in item));
-    if (names === undefined) throw fault();
-    return [item[names[0]]!, item[names[1]]!];
-  });
+  const pairs = Array.isArray(json) ? json.map(asPair) : [null];
+  if (pairs.every((it): it is [Json, Json] => Array.isArray(it) && it.length === 2)) return pairs;
+  throw new FileFault(`${what} must be an array of pairs, or an object`);
+}
+
+function asPair(item: Json): Json {
+  if (!isObject(item) || Object.keys(item).length !== 2) return item;
+  return PAIR_NAMES.find((it) => it.every((name) => name in item))?.map((it) => item[it]!) ?? item;
 }
 
 export const fieldsAndValuesOf = (json: Json, what: string): Uint8Array[] =>

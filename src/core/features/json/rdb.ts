@@ -1,13 +1,12 @@
 /** The forms that a document has in the RDB files and payloads of Redis' JSON module. */
-import { concatBytes } from '../../../base/bytes.ts';
 import { complete, type Job } from '../../budget/job.ts';
-import { UNMETERED } from '../../budget/meter.ts';
 import { orRefusal } from '../../budget/refusal.ts';
 import { expect } from '../../rdb/format.ts';
+import type { RdbInput } from '../../rdb/input.ts';
 import { moduleIdIn, moduleIdOf, oneStringReader, writeModuleValue } from '../../rdb/modules.ts';
-import { RdbOutput } from '../../rdb/output.ts';
+import type { RdbOutput } from '../../rdb/output.ts';
 import type { Part } from '../../rdb/parts.ts';
-import { inputOf, openPayload } from '../../rdb/payload.ts';
+import { rewritePayload } from '../../rdb/payload.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { jsonOfCbor } from './cbor.ts';
 import { JSON_TYPE } from './document.ts';
@@ -26,16 +25,10 @@ export const READERS = new Map([
 
 /** Returns a payload in CBOR as one with text, or a phrase on its damage. Returns null for any other payload. */
 export const convertPayload = (bytes: Uint8Array): Uint8Array | string | null =>
-  moduleIdIn(bytes) === CBOR_ID ? complete(orRefusal(convert(bytes))) : null;
+  moduleIdIn(bytes) === CBOR_ID ? complete(orRefusal(rewritePayload(bytes, convert))) : null;
 
-function* convert(bytes: Uint8Array): Job<Uint8Array> {
-  const payload = yield* openPayload(bytes, UNMETERED);
-  expect(payload !== null, 'its version or its checksum is wrong');
-  const chunks: Uint8Array[] = [];
-  const output = new RdbOutput(UNMETERED, (source, at, count) =>
-    chunks.push(Uint8Array.from(source.subarray(at, at + count))),
-  );
-  const input = inputOf(payload, UNMETERED, VALUE_BYTES_MAX);
+function* convert(input: RdbInput, output: RdbOutput): Job {
+  input.stringBytesMax = VALUE_BYTES_MAX;
   output.byte(yield* input.byte());
   yield* input.u64();
   const parts: Part[] = [];
@@ -43,7 +36,4 @@ function* convert(bytes: Uint8Array): Job<Uint8Array> {
   const [document] = parts;
   expect(document?.kind === 'element', 'its document has over 8 MiB');
   yield* writeModuleValue(output, TEXT_ID, [document.value]);
-  output.u16(payload.version);
-  output.end();
-  return concatBytes(chunks);
 }

@@ -332,6 +332,18 @@ test('a backup of a sole node names its lost values, and a restore and an export
   );
   for (const name of SEVENTHS) expect(text).toContain(`${name} in database 0 is lost`);
   expect([status, readFileSync(file).includes('string8')]).toEqual([1, true]);
+  const scan = [
+    'export',
+    `${file}.jsonl`,
+    '--db=0',
+    '--allow-missing=keys',
+    '--nodes',
+    node.hostPort,
+  ];
+  expect(await runCaptured([exporting], scan)).toEqual({
+    status: 0,
+    text: expect.stringContaining('string7 in database 0: a value is lost'),
+  });
 });
 
 /** Loses the seventh values of a node with `coldNode`'s data. */

@@ -6,6 +6,7 @@
 
 import type { FileHandle } from 'node:fs/promises';
 import { parseDouble } from '../base/double.ts';
+import { Glob } from '../base/glob.ts';
 import { dataTypeNamed } from '../core/apply/data-types.ts';
 import { DATA_TYPES, HOLDINGS } from '../core/apply/features.ts';
 import type { Job } from '../core/budget/job.ts';
@@ -24,6 +25,7 @@ import { printable } from '../terminal/quoting.ts';
 import { Additions } from '../transfer/additions.ts';
 import { leasedGap } from '../transfer/files/leases.ts';
 import type { Write } from '../transfer/files/output-file.ts';
+import { hasEveryName, type Selection } from '../transfer/files/scopes.ts';
 import { apartText, PATHS } from '../transfer/paths.ts';
 import { Pauses } from '../transfer/rdb/pauses.ts';
 import { voiceOf } from '../transfer/talk.ts';
@@ -35,27 +37,32 @@ import { SpooledSnapshot } from './spooled-snapshot.ts';
 
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
 
+export interface RdbWish extends Selection {
+  readonly isForRedis8: boolean;
+  readonly hasLibraries: boolean;
+}
+
 export class RdbExport {
   exported = 0;
   incomplete: Incompleteness | null = null;
   readonly #taking: Taking;
-  readonly #wants: KeyFilter | null;
+  readonly #wants: KeyFilter;
+  readonly #wish: RdbWish;
   readonly #pauses = new Pauses();
   /** The types of features that the file has so far. */
   readonly #types = new Set<DataType>();
   #chunks: Uint8Array[] = [];
   readonly #file: FileWriter;
-  readonly #isForRedis8: boolean;
 
-  /** `wants` is null for everything. */
-  constructor(taking: Taking, wants: KeyFilter | null, isForRedis8: boolean) {
+  constructor(taking: Taking, wish: RdbWish) {
+    const glob = new Glob(wish.pattern);
     this.#taking = taking;
-    this.#wants = wants;
-    this.#isForRedis8 = isForRedis8;
+    this.#wants = (db, ...key) => (wish.db ?? db) === db && glob.matches(...key);
+    this.#wish = wish;
     const output = new RdbOutput(this.#pauses, (source, at, count) => {
       this.#chunks.push(new Uint8Array(source.subarray(at, at + count)));
     });
-    this.#file = new FileWriter(output, isForRedis8 ? VERSION.REDIS : VERSION.COMMON);
+    this.#file = new FileWriter(output, wish.isForRedis8 ? VERSION.REDIS : VERSION.COMMON);
   }
 
   async run(write: Write, scratch: FileHandle): Promise<void> {
@@ -81,45 +88,43 @@ export class RdbExport {
         account.progress.show(`exported ${this.exported} keys`, 0, 0);
       }
     }
-    if (this.#wants === null) account.progress.say(apartText(PATHS.rdb));
+    if (hasEveryName(this.#wish)) account.progress.say(apartText(PATHS.rdb));
     this.#file.end();
     await this.#flush(write);
   }
 
   *#writeGroup(snapshot: SpooledSnapshot, time: number): Job {
-    const holdings = this.#wants === null ? HOLDINGS : [];
+    const holdings = hasEveryName(this.#wish) ? HOLDINGS : [];
     // Missing keys are the graver loss, so they are listed before missing declarations.
     for (const it of holdings.toReversed()) it.rdb?.listMissing?.(snapshot, this.#targetOf(it));
-    for (const it of holdings) yield* it.rdb?.write?.(snapshot, this.#targetOf(it)) ?? [];
+    for (const it of this.#wish.hasLibraries ? holdings : [])
+      yield* it.rdb?.write?.(snapshot, this.#targetOf(it)) ?? [];
     yield* this.#writeKeys(snapshot, time);
   }
 
   #targetOf(holding: Holding): RdbTarget {
     return {
       ...voiceOf(this.#taking.account),
+      database: this.#wish.db,
       list: (...cells) => this.#miss(holding, cells),
       library: (source) => this.#file.library(source),
     };
   }
 
   *#writeKeys(snapshot: SpooledSnapshot, time: number): Job {
-    const wants = this.#wants ?? (() => true);
     const additions = new Additions(
       HOLDINGS.flatMap(({ rdb }) => rdb?.additions?.(snapshot) ?? []),
     );
-    for (const item of snapshot.items(time, wants)) {
+    for (const item of snapshot.items(time, this.#wants)) {
       const { database, key, value } = item;
-      const added = additions.take(
-        database,
-        key,
-        value instanceof Uint8Array ? '' : value.type.name,
-      );
-      if (item.isLeased) this.#taking.account.miss(leasedGap(key, database));
+      const type = value instanceof Uint8Array ? 'string' : value.type.name;
+      const added = additions.take(database, key, type);
+      if (item.isLeased) this.#taking.account.miss(leasedGap(key, database, type));
       else yield* this.#writeKey(item, added);
     }
     for (const added of additions.restAt(time - snapshot.head.clockOffset)) {
       const { database, key: name, expiresAt: expiresAtMs } = added;
-      if (!wants(database, name, 0, name.length)) continue;
+      if (!this.#wants(database, name, 0, name.length)) continue;
       yield* this.#file.key({ database, name, expiresAtMs }, valueWith(added, null));
       this.exported++;
     }
@@ -129,7 +134,7 @@ export class RdbExport {
     const { database, key: name, expiresAt: expiresAtMs, value: stored } = item;
     const hasState =
       !(stored instanceof Uint8Array) && (yield* hasRedis8State(stored, this.#pauses));
-    const state = !hasState ? 'none' : this.#isForRedis8 ? 'kept' : 'dropped';
+    const state = !hasState ? 'none' : this.#wish.isForRedis8 ? 'kept' : 'dropped';
     if (state === 'dropped') this.#list(database, printable(name), 'stream', NEEDS_REDIS_8);
     let value: Value =
       stored instanceof Uint8Array
@@ -138,7 +143,7 @@ export class RdbExport {
     const type = dataTypeNamed(value.type);
     if (type !== null && !this.#takes(type, item)) return;
     if (added !== null) value = valueWith(added, { value, collection: stored as Collection });
-    if (value.type === 'hash' && value.hasTimes && !this.#isForRedis8) {
+    if (value.type === 'hash' && value.hasTimes && !this.#wish.isForRedis8) {
       this.#list(database, printable(name), 'hash', 'its fields no longer expire');
       value = { ...value, hasTimes: false };
     }

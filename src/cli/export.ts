@@ -2,12 +2,10 @@
 
 import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import type { KeyFilter } from '../backup/contents.ts';
 import { runAction } from '../backup/failure.ts';
 import { causeText, demandComplete } from '../backup/incomplete.ts';
 import { Source } from '../backup/source.ts';
 import { RdbExport } from '../backup/to-rdb.ts';
-import { Glob } from '../base/glob.ts';
 import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import type { Incompleteness } from '../core/features/follow/public.ts';
@@ -97,9 +95,7 @@ async function exportRdb(path: string, command: Command, account: Account): Prom
   const flags = command.opts<ExportFlags>();
   if (flags.delimiter !== undefined) throw usage('--delimiter needs --format csv.');
   if (path === '-') throw usage('an RDB file needs a name, because stdout lists what it lacks.');
-  const glob = new Glob(patternOf(flags));
-  const wants: KeyFilter = (db, ...key) => (flags.db ?? db) === db && glob.matches(...key);
-  const takesAll = [flags.db, flags.match, flags.prefix].every((it) => it === undefined);
+  const selection = { db: flags.db ?? null, pattern: patternOf(flags) };
   const source = await Source.open(
     nodesIn(command),
     await accessOf(flags),
@@ -113,8 +109,7 @@ async function exportRdb(path: string, command: Command, account: Account): Prom
       patienceMs: flags.timeout,
       allowsIncomplete: flags.allowIncomplete === true,
     },
-    takesAll ? null : wants,
-    flags.redis8 === true,
+    { ...selection, isForRedis8: flags.redis8 === true, hasLibraries: flags.match === undefined },
   );
   await withOutput(
     path,

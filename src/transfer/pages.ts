@@ -30,6 +30,8 @@ export interface Server {
   refusalOf(command: string, reply: RespReply): Error;
   /** Is told of a part of a key that no command reads, so that a copy lacks it. */
   lacks?(key: Uint8Array, what: string): void;
+  /** Is told of a lost value, whose key then counts as changed. Without it, a loss ends the transfer. */
+  lost?(): void;
 }
 
 /** While the key was read, it has lost its type, a stream its group, or a list has changed. */
@@ -39,6 +41,12 @@ export const hasChanged = (reply: RespReply): boolean =>
   reply.kind === '-' &&
   /^(WRONGTYPE|NOGROUP|ERR no such key|ERR not found|Existing key has wrong)/.test(textOf(reply)!);
 
+function isUnread(server: Server, reply: RespReply): boolean {
+  const isLost = server.lost !== undefined && codeOf(reply) === 'VALUE_DAMAGED';
+  if (isLost) server.lost!();
+  return isLost || hasChanged(reply);
+}
+
 /** A cluster may list a key above the limit, and refuse commands that name it. */
 export const isKeyRefused = (reply: RespReply): boolean => codeOf(reply) === 'KEY_TOO_LARGE';
 
@@ -47,7 +55,7 @@ export async function askAboutKeys(server: Server, commands: Commands): Promise<
   if (commands.length === 0) return [];
   const replies = await server.send(commands);
   const at = replies.findIndex(
-    (reply) => reply.kind === '-' && !hasChanged(reply) && !isKeyRefused(reply),
+    (reply) => reply.kind === '-' && !isUnread(server, reply) && !isKeyRefused(reply),
   );
   if (at >= 0) throw server.refusalOf(`${commands[at]![0]}`, replies[at]!);
   return replies;
@@ -259,7 +267,7 @@ export class Pages {
     for (;;) {
       const [reply] = await this.#server.send([command()]);
       if (reply!.kind !== '-') return reply!;
-      if (hasChanged(reply!)) throw new KeyChanged();
+      if (isUnread(this.#server, reply!)) throw new KeyChanged();
       if (this.#count === 1 || !textOf(reply!)!.includes('TRANSACTION_TOO_LARGE')) {
         throw this.#server.refusalOf(`${command()[0]}`, reply!);
       }

@@ -123,8 +123,7 @@ export async function exportLines(trial: Trial): Promise<void> {
 
 export async function exportRdb(trial: Trial): Promise<void> {
   const [path, http] = [trial.source.pathOf('keys.rdb'), listOf(trial.source.http)];
-  // With a pattern it does not fail for etcd's keys, which RDB cannot hold.
-  await kv('export', path, '--match=*', '--http', http, timeoutOf(trial));
+  await kv('export', path, '--allow-missing=etcd-keys', '--http', http, timeoutOf(trial));
   const file = readFileSync(path);
   expect(ofRedis(trial.keys).filter((key) => !file.includes(key))).toEqual([]);
 }

@@ -39,6 +39,8 @@ export interface Holding {
   count(state: StoreState, before: number): number;
   /** What it adds to a group's count of keys in the manifest of a backup. */
   keysIn?(head: SnapshotHead): number;
+  /** Whether a running cluster may have items in this database. Without it, the items belong to none. */
+  isIn?(database: number, ask: Ask): Talk<boolean>;
   readonly restore: RestorePath;
   readonly standby: StandbyPath;
   readonly rdb: RdbPath | null;
@@ -248,6 +250,8 @@ export function recordIn(group: SpooledGroup, name: Uint8Array): Uint8Array | nu
 }
 
 export interface RdbTarget extends Voice {
+  /** The database to export, or null for all. */
+  readonly database: number | null;
   /** Lists an item that the file lacks, or that a server cannot read, as a gap of the holding. */
   list(name: string, kind: string, reason: string): void;
   library(source: Uint8Array): Job;

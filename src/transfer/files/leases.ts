@@ -24,11 +24,14 @@ const NAME_BYTES_SHOWN = 100;
 
 export const nameOf = (key: Uint8Array): string => printable(key.subarray(0, NAME_BYTES_SHOWN));
 
-/** The gap of a lease, or of a key that is attached to one. */
-export const leasedGap = (key: Uint8Array, database: number): Gap => ({
-  part: 'leased keys',
-  text: `skipped the leased key ${nameOf(key)} in database ${database}: an import would keep it for ever`,
-});
+/** The gap of a key that is attached to a lease. A lease or a lock itself holds no data, so it is only named. */
+export function leasedGap(key: Uint8Array, database: number, type: string): Gap {
+  const [name, isAccepted] = [`${nameOf(key)} in database ${database}`, type === 'lease'];
+  const text = isAccepted
+    ? `note: the lock or lease ${name} ends with its holder, and is left out`
+    : `skipped the leased key ${name}: an import would keep it for ever`;
+  return { part: 'leased keys', text, isAccepted };
+}
 
 /** The attached keys that may be in the scope, with one character for each byte. */
 export async function attachedKeys(search: Search): Promise<Set<string>> {

@@ -9,6 +9,14 @@ import type { Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Batch, KeyReader } from '../reader.ts';
 
+export interface Selection {
+  /** The database to export, or null for all databases. */
+  readonly db: number | null;
+  readonly pattern: Uint8Array;
+}
+
+export const hasEveryName = ({ pattern }: Selection): boolean => /^\*+$/.test(latin1(pattern));
+
 /**
  * Asks what the user may read. If a node lacks ACL READABLE, all keys are assumed, and the node may
  * refuse the scan.

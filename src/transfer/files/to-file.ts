@@ -21,6 +21,7 @@ import { KeyChanged, type Server } from '../pages.ts';
 import type { Part } from '../parts.ts';
 import { apartText, carriageOf, PATHS } from '../paths.ts';
 import {
+  type Batch,
   CHANGED,
   type Expiry,
   type Item,
@@ -37,18 +38,19 @@ import { jsonLine, wordsLine } from './json-writer.ts';
 import { attachedKeys, leasedGap, nameOf } from './leases.ts';
 import type { Write } from './output-file.ts';
 import type { KeyRecord } from './records.ts';
-import { readableOf, Scope } from './scopes.ts';
+import { hasEveryName, readableOf, Scope, type Selection } from './scopes.ts';
 
-export interface Selection {
-  /** The database to export, or null for all databases. */
-  readonly db: number | null;
-  readonly pattern: Uint8Array;
-}
+/** A key that changes during each of so many attempts to read it is a gap. */
+const ATTEMPTS = 3;
+/** A flush removes the latest keys of a scan. Clients may well remove fewer than MIN at once. */
+const WITNESSES = { MIN: 8, MAX: 32 };
 
 export class FileExport {
   exported = 0;
   /** The number of keys that were read and left out. */
   #skipped = 0;
+  /** Whether the latest read has met a lost value. */
+  #isLost = false;
   readonly #connection: ClusterConnection;
   readonly #account: Account;
   /** The writer of CSV, or null if the format is JSON lines. */
@@ -68,7 +70,10 @@ export class FileExport {
       const text = `the key ${nameOf(key)} in database ${connection.database} lacks ${what}`;
       this.#account.miss({ part: 'keys', text });
     };
-    this.#server = { send: (commands) => connection.send(commands), refusalOf, lacks };
+    const lost = (): void => {
+      this.#isLost = true;
+    };
+    this.#server = { send: (commands) => connection.send(commands), refusalOf, lacks, lost };
     this.#reader = new KeyReader(this.#server, {
       tells: { remaining: false, exact: true },
       whyNoCollections: reason,
@@ -78,18 +83,24 @@ export class FileExport {
 
   async run(selection: Selection, write: Write): Promise<void> {
     const path = this.#csv === null ? PATHS.lines : PATHS.csv;
-    const takesAll = selection.db === null && /^\*+$/.test(latin1(selection.pattern));
+    const takesAll = selection.db === null && hasEveryName(selection);
     for (const holding of HOLDINGS) {
       const carriage = carriageOf(path, holding);
       if (carriage === 'carried') await this.#carry(holding, selection, write);
-      else if (carriage === 'gap' && takesAll)
+      else if (carriage === 'gap' && (await this.#covers(selection, holding)))
         await this.#missAny(holding, 'the format cannot hold them');
     }
     await this.#writeKeys(selection, write);
     if (takesAll) this.#account.progress.say(apartText(path));
   }
 
-  /** Writes a holding, or reads what it adds to the selected keys. An export of only some keys has no declarations. */
+  /** An export of only some names has no declarations. */
+  async #covers(selection: Selection, { isIn }: Holding): Promise<boolean> {
+    if (selection.db === null || !hasEveryName(selection)) return hasEveryName(selection);
+    return isIn !== undefined && converse(isIn(selection.db, serverOf(this.#connection).ask));
+  }
+
+  /** Writes a holding, or reads what it adds to the selected keys. */
   async #carry(holding: Holding, { db, pattern }: Selection, write: Write): Promise<void> {
     const [{ write: writeAll, additions }, server] = [holding.lines!, serverOf(this.#connection)];
     const file: LinesTarget = {
@@ -101,7 +112,7 @@ export class FileExport {
     const glob = new Glob(pattern);
     const wants = ({ database, key }: KeyName): boolean =>
       (db ?? database) === database && glob.matches(key, 0, key.length);
-    const isWanted = (db ?? 0) === 0 && /^\*+$/.test(latin1(pattern));
+    const isWanted = await this.#covers({ db, pattern }, holding);
     const isWritten = !writeAll || !isWanted || (await converse(writeAll(server, file)));
     const added = additions ? await converse(additions(server, wants)) : [];
     this.#additions.add(added ?? []);
@@ -122,9 +133,10 @@ export class FileExport {
     for (const [db, scope] of await this.#scopes(selection, readable)) {
       connection.database = db;
       const attached = await attachedKeys({ server: this.#server, readable, db, scope });
+      let counted = 0;
       const shortfall = await findShortfall(
-        () => scope.count(this.#reader, this.#account.progress),
-        () => this.#writeDatabase(scope, attached, write),
+        async () => (counted = await scope.count(this.#reader, this.#account.progress)),
+        () => this.#writeDatabase(scope, attached, write, counted),
       );
       reportShortfall(shortfall, `database ${db}`, this.#account);
     }
@@ -143,22 +155,42 @@ export class FileExport {
   }
 
   /** Exports the selected database, and returns the number of keys read. */
-  async #writeDatabase(scope: Scope, attached: ReadonlySet<string>, write: Write): Promise<number> {
+  async #writeDatabase(scope: Scope, attached: ReadonlySet<string>, write: Write, counted: number) {
     const [db, before] = [this.#connection.database, this.#read];
     const isWanted = (key: Uint8Array): boolean => {
       const isAttached = attached.size > 0 && attached.has(latin1(key));
-      if (isAttached) this.#skip({ key, type: 'lease', reason: '' });
+      if (isAttached) this.#skip({ key, type: 'leased', reason: '' });
       return !isAttached;
     };
-    for await (const { items, large, skipped } of scope.batches(this.#reader, isWanted)) {
-      const records = items.flatMap((item) => recordsOf(db, this.#withAdditions(db, item)));
-      await write(this.#csv?.rows(records) ?? records.map(jsonLine).join(''));
-      this.exported += items.length;
-      for (const each of skipped) this.#skip(each);
-      for (const each of large) await this.#writeLarge(each, write);
-      this.#show('');
+    let [witnesses, isFlushed]: [Uint8Array[], boolean] = [[], false];
+    for await (const batch of scope.batches(this.#reader, isWanted)) {
+      await this.#writeBatch(batch, write, 1);
+      const gone = await this.#reader.missing(witnesses);
+      isFlushed ||= gone.length >= WITNESSES.MIN && gone.length === witnesses.length;
+      witnesses = [...witnesses, ...batch.items.map(({ key }) => key)].slice(-WITNESSES.MAX);
     }
+    // A flush before the first page leaves no witnesses.
+    isFlushed ||= this.#read - before < WITNESSES.MIN && counted >= 2 * WITNESSES.MIN;
+    const text = `the keys were flushed, swapped or all replaced while database ${db} was read`;
+    if (isFlushed) this.#account.miss({ part: 'keys', text, count: null });
     return this.#read - before;
+  }
+
+  async #writeBatch({ items, large, skipped }: Batch, write: Write, attempt: number) {
+    const db = this.#connection.database;
+    const records = items.flatMap((item) => recordsOf(db, this.#withAdditions(db, item)));
+    await write(this.#csv?.rows(records) ?? records.map(jsonLine).join(''));
+    this.exported += items.length;
+    for (const each of large) await this.#writeLarge(each, write, skipped);
+    for (const each of skipped) {
+      if (each.reason !== CHANGED) this.#skip(each);
+      else if (attempt < ATTEMPTS) {
+        this.#isLost = false;
+        for await (const again of this.#reader.batchesOf([each.key]))
+          await this.#writeBatch(again, write, attempt + 1);
+      } else this.#skip(this.#isLost ? { ...each, reason: 'a value is lost' } : each);
+    }
+    this.#show('');
   }
 
   get #read(): number {
@@ -190,12 +222,13 @@ export class FileExport {
   }
 
   /** The last line has the expiry, so each part waits for the next. */
-  async #writeLarge({ key, type, parts }: LargeKey, write: Write): Promise<void> {
+  async #writeLarge({ key, type, parts }: LargeKey, write: Write, skipped: Skipped[]) {
     const about = { db: this.#connection.database, key, expiresAt: null };
     let last: Part | null = null;
     let isOpen = false;
     let isChanged = false;
-    const [before, after] = partsAround(this.#additions.take(about.db, key, type));
+    const added = this.#additions.take(about.db, key, type);
+    const [before, after] = partsAround(added);
     async function* allParts() {
       for (const some of [before, parts, after]) yield* some;
     }
@@ -213,7 +246,8 @@ export class FileExport {
     const expiry = await this.#reader.expiryOf(key);
     if (last === null || isChanged || expiry === 'gone') {
       if (isOpen) await write(jsonLine({ ...about, part: last!, end: 'gone' }));
-      if (expiry !== 'gone') this.#skip({ key, type, reason: CHANGED });
+      this.#additions.add(added === null ? [] : [added]);
+      skipped.push({ key, type, reason: CHANGED });
       return;
     }
     await write(jsonLine({ ...about, part: last, expiresAt: timeOf(expiry), end: 'last' }));
@@ -229,7 +263,9 @@ export class FileExport {
   #skip({ key, type, reason }: Skipped): void {
     const { database } = this.#connection;
     const text = `skipped the ${typeName(type)} ${nameOf(key)} in database ${database}: ${reason}`;
-    this.#account.miss(type === 'lease' ? leasedGap(key, database) : { part: 'keys', text });
+    this.#account.miss(
+      type.startsWith('lease') ? leasedGap(key, database, type) : { part: 'keys', text },
+    );
     this.#skipped++;
   }
 }

@@ -42,7 +42,7 @@ test('every type goes out of three groups and comes back, also gzipped', async (
   expect(await kv(node, 'export a.rdb')).toEqual({
     exit: 1,
     listed: 'user:\tindex\tleft out of database 0\n',
-    said: expect.stringMatching(/leased key {l}eased.*leased keys \(2\)/s),
+    said: expect.stringMatching(/leased key {l}eased.*leased keys \(1\)/s),
   });
   expect((await kv(node, 'export a.rdb')).said).toContain('a.rdb stays as it was');
   expect(await kv(node, 'export a.rdb --allow-missing leased-keys,indexes')).toMatchObject({

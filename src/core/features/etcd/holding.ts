@@ -118,7 +118,8 @@ export const ETCD_KEYS: Holding = {
   },
   rdb: {
     listMissing({ head: { etcdKeys } }, file) {
-      if (etcdKeys > 0) file.list('*', 'etcd', `${file.countText(etcdKeys, 'key')} left out`);
+      if (etcdKeys > 0 && file.database === null)
+        file.list('*', 'etcd', `${file.countText(etcdKeys, 'key')} left out`);
     },
   },
   lines: null,

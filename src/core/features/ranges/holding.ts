@@ -98,6 +98,9 @@ export const RANGE_INDEXES: Holding = {
   isData: true,
   fromRedis: null,
   count: (state, before) => Math.max(before, declaredIn(state).length),
+  *isIn(database, ask) {
+    return (yield* listNames(ask))?.keys().some((it) => it.startsWith(`${database} `)) ?? true;
+  },
   restore: {
     whole: (target) => ({
       take(state) {
@@ -114,7 +117,8 @@ export const RANGE_INDEXES: Holding = {
       const { meta, settings } = group.head;
       const record = meta.group === settings.groupCount - 1 && recordIn(group, INDEXES_RECORD);
       for (const { database, prefix } of record ? readDeclared(record) : [])
-        file.list(file.printable(prefix), 'index', `left out of database ${database}`);
+        if ((file.database ?? database) === database)
+          file.list(file.printable(prefix), 'index', `left out of database ${database}`);
     },
   },
   lines: null,

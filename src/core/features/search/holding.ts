@@ -212,6 +212,9 @@ export const SEARCH_DECLARATIONS: Holding = {
   isData: true,
   fromRedis: ['copy', 'follow'],
   count: (state, before) => before + catalogOf(state).indexes.length,
+  *isIn(database, ask) {
+    return database === 0 && (yield* listDeclarations(ask))?.length !== 0;
+  },
   restore: {
     reserve,
     whole: restorer,
@@ -234,7 +237,7 @@ export const SEARCH_DECLARATIONS: Holding = {
   },
   rdb: {
     listMissing(group, file) {
-      const record = recordIn(group, SEARCH_RECORD);
+      const record = (file.database ?? 0) === 0 ? recordIn(group, SEARCH_RECORD) : null;
       for (const it of record === null ? [] : commandsOfCatalog(readSearchCatalog(record))) {
         const name = file.printable(latin1Bytes(identityOf(it)));
         file.list(name, kindOf(it), 'left out; an export as JSON lines has it');

@@ -137,7 +137,9 @@ function routeOf({ name, file: fileName, holds }: Format): Route {
     if (name !== 'rdb' && trial.choices.permille(400)) await exportAsReader(trial, source, file);
     const changes = isForRedis7 ? needsRedis8 : name === 'lines' ? hasProducers : () => false;
     const isLost = (it: Item): boolean => it.part === 'keys' && (!holds(it.type) || changes(it));
-    const exporting = ruleOf(path, isLost);
+    // A lease or a lock holds no data, so only its attached keys are gaps.
+    const ofPath = ruleOf(path, isLost);
+    const exporting: Rule = (it) => (it.type === 'lease' ? 'absent' : ofPath(it));
     const { reading, moments } = await exportAll(trial, source, exporting, [file, ...flags]);
     const exported = [...reading.values()].filter((it) => exporting(it) === 'carried');
     const misfits = exported.filter((it) => it.type !== 'match' && trial.isMisfit(it));

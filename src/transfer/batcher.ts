@@ -120,9 +120,11 @@ export class Batcher {
   }
 
   /** Adds a command to the open unit. Nothing may be awaited until `endUnit`. */
-  add(args: Arguments, database: number): void {
-    this.#batch.list.add(args, 0, database, false);
-    this.#batch.words += args.count;
+  add(command: Arguments | Words, database: number): void {
+    const { list } = this.#batch;
+    if (command instanceof Arguments) list.add(command, 0, database, false);
+    else list.addWords(command, database, false);
+    this.#batch.words += command instanceof Arguments ? command.count : command.length;
   }
 
   /** Ends the open unit, and joins the next one to it. Nothing may be awaited until `endUnit`. */
@@ -142,7 +144,7 @@ export class Batcher {
   /** Adds a unit of one command. With `isSequel`, it runs only after the unit before it. */
   write(words: Words, database: number, isSequel: boolean): void {
     this.#batch.waits ||= isSequel && this.#batch.units === 0;
-    this.add(argumentsOf(words), database);
+    this.add(words, database);
     this.endUnit();
   }
 
@@ -216,8 +218,7 @@ export class Batcher {
   #payloadOf({ list, bytesAt, commandsAt, first }: Batch, units: Units): Uint8Array {
     const [sender, from, to] = [this.#sender, units.from - first, units.to - first];
     const payload = new CommandList();
-    for (const head of sender.head(units))
-      payload.add(argumentsOf(head), 0, sender.database ?? 0, false);
+    for (const head of sender.head(units)) payload.addWords(head, sender.database ?? 0, false);
     const commands = commandsAt[to]! - commandsAt[from]!;
     if (sender.joinsWords) {
       assert(

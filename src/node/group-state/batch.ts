@@ -39,6 +39,9 @@ export interface RoutedRequest {
   bytes: number;
 }
 
+/** Where a request's command lies. */
+export type RequestBytes = Pick<RoutedRequest, 'source' | 'at' | 'bytes'>;
+
 /** The request whose command is all of `source`. */
 export const requestOf = (
   requester: Requester,

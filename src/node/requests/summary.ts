@@ -49,7 +49,7 @@ import {
   OPERATION,
   VALUE_BYTES_MAX,
 } from '../../core/types.ts';
-import type { RoutedRequest } from '../group-state/batch.ts';
+import type { RequestBytes } from '../group-state/batch.ts';
 import { Estimator, localWork, SLOW_PATH_WORK } from './estimate.ts';
 import { isGuessed } from './guesses.ts';
 import type { RequestsView } from './view.ts';
@@ -192,7 +192,7 @@ export class Summary {
   }
 
   /** Fills all fields for the request. A peer may have forwarded invalid words, which count as no commands. */
-  read({ source, at, bytes }: RoutedRequest, ring: Ring | null = null): this {
+  read({ source, at, bytes }: RequestBytes, ring: Ring | null = null): this {
     readCommand(source, at, at + bytes, this.#head);
     this.#readBody(source, ring);
     return this;
@@ -228,7 +228,7 @@ export class Summary {
   }
 
   /** Like `read`, and it shows the request's steps or commands to `visitor`. */
-  visitRequest(request: RoutedRequest, visitor: RequestVisitor): void {
+  visitRequest(request: RequestBytes, visitor: RequestVisitor): void {
     this.#visitor = visitor;
     this.read(request);
     this.#visitor = null;

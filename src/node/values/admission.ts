@@ -13,6 +13,7 @@ import { isRead } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { peersOf } from './damage.ts';
 import { Fetcher } from './fetcher.ts';
+import { isHot } from './prefetch.ts';
 import type { ValuesView } from './view.ts';
 
 /** Gives the group its check of writes while it needs one. */
@@ -25,6 +26,7 @@ export function guardWrites(node: ValuesView, group: Group): void {
   }
   group.damageOf ??= (request) => {
     if (isRead(request.operation)) return null;
+    if (damaged.size === 0 && store.paused === null && isHot(node, group, request)) return null;
     const isAlone = peersOf(node, group).length === 0;
     const fetcher = new Fetcher(node, store, isAlone ? 'read now' : 'known');
     fetcher.nextIndex = lastIndex(group.raft.log) + 1;

@@ -9,7 +9,7 @@
 import { equalBytes } from '../../base/bytes.ts';
 import { accessOf } from '../../core/access/check.ts';
 import { ACCESS } from '../../core/access/rights.ts';
-import { type CommandView, readCommand } from '../../core/command.ts';
+import { type CommandView, operationAt, readCommand } from '../../core/command.ts';
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { passCells } from '../../core/commands/cells/words.ts';
 import { type Collection, TYPE } from '../../core/commands/collection.ts';
@@ -19,9 +19,9 @@ import type { DiskCompletion } from '../../core/disk.ts';
 import { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
 import { isLost, noteDamage } from '../../core/engine/cold/damage.ts';
 import { checkStored, type Place, storedBytesOf } from '../../core/engine/cold/file-format.ts';
+import { hasTrees } from '../../core/engine/cold/hot-requests.ts';
 import type { KeyName } from '../../core/engine/cold/value-id.ts';
 import { type Damage, holdsValue, idOfPlace } from '../../core/engine/cold/values.ts';
-import { HAS_FIELD_DEADLINES, TYPED } from '../../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import {
   fileOfStub,
@@ -34,7 +34,7 @@ import { NEEDS_NO_VALUE } from '../../core/engine/transactions/run.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { isCommandList, isTransaction, OPERATION, PAGES } from '../../core/types.ts';
 import { requestHousekeeping } from '../common.ts';
-import type { RoutedRequest } from '../group-state/batch.ts';
+import type { RequestBytes } from '../group-state/batch.ts';
 import type { RequestVisitor } from '../requests/summary.ts';
 import type { Prefetch } from './state.ts';
 import type { PrefetchView } from './view.ts';
@@ -84,8 +84,9 @@ export class Fetcher implements RequestVisitor {
     this.#store = store;
   }
 
-  request(request: RoutedRequest): this {
-    const { source, at, bytes, operation } = request;
+  request(request: RequestBytes): this {
+    const { source, at, bytes } = request;
+    const operation = operationAt(source, at);
     const { summary, head } = this.#node.values;
     if (isTransaction(operation) || isCommandList(operation)) summary.visitRequest(request, this);
     else if (readCommand(source, at, at + bytes, head)) this.plain(source, head);
@@ -143,9 +144,7 @@ export class Fetcher implements RequestVisitor {
 
   /** Reads the cells of the collection in RECORD that the command needs. */
   #cells({ command, args, word }: Use, owner: KeyName): void {
-    const { bytes, valueAt } = RECORD;
-    const hasTrees = (bytes[valueAt + TYPED.TREES]! & ~HAS_FIELD_DEADLINES) !== 0;
-    if (!hasTrees || nameOfType(bytes[valueAt]!) !== command.group) return;
+    if (!hasTrees(RECORD) || nameOfType(RECORD.bytes[RECORD.valueAt]!) !== command.group) return;
     const { cellsAhead } = this.#node.values;
     const ahead = cellsAhead.get(this.#store) ?? new CellsAhead(this.#store);
     cellsAhead.set(this.#store, ahead);

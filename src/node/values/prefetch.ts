@@ -10,10 +10,11 @@
  */
 import { logIndex } from '../../base/units.ts';
 import { storeCommand } from '../../core/apply/table.ts';
-import { operationAt, sizeAt } from '../../core/command.ts';
-import { ENTRY_KIND, entryKind } from '../../core/entry.ts';
+import { sizeAt } from '../../core/command.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
 import { forEachEffect } from '../../core/features/scripts/public.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
+import { ClientRequester } from '../clients/client-requester.ts';
 import { type Group, isLeading } from '../group.ts';
 import { copyOf, type RoutedRequest } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
@@ -31,6 +32,7 @@ const mayFetch = ({ store, rebuild }: Group): boolean =>
 export function awaitValues(node: PrefetchView, route: Route, request: RoutedRequest) {
   // A follower reads the values of a write too, because it will apply that write.
   if (route.replica === null || !mayFetch(route.replica)) return null;
+  if (isHot(node, route.replica, request)) return null;
   const fetcher = new Fetcher(node, route.replica.store).request(request);
   if (fetcher.awaited.length === 0 && !isIncomplete(fetcher)) return null;
   const wait: ValueWait = {
@@ -45,6 +47,14 @@ export function awaitValues(node: PrefetchView, route: Route, request: RoutedReq
   };
   node.values.waits.add(wait);
   return wait;
+}
+
+/** Whether a client's request of this turn certainly needs no cold value. */
+export function isHot(node: PrefetchView, { store }: Group, { source, at, bytes }: RoutedRequest) {
+  const { commands, commandBytes } = node.connections.out.requests;
+  // With several groups the next requests may belong to other stores.
+  const end = node.ring!.isSplit ? at + bytes : commandBytes;
+  return source === commands && node.values.hot.has(store, source, at, end);
 }
 
 const isRunning = ({ isDone }: Prefetch): boolean => !isDone;
@@ -73,6 +83,7 @@ export function followValueWaits(node: PrefetchView): void {
 /** Starts the reads that logged entries and forwarded reads will need (rules 2 and 3). Call it before the turn applies entries. */
 export function prefetchLogged(node: PrefetchView): void {
   hasRoomFor(node, 0);
+  node.values.hot.forget();
   for (const group of node.awake) {
     if (!mayFetch(group)) continue;
     prefetchEntries(node, group);
@@ -91,13 +102,27 @@ function prefetchEntries(node: PrefetchView, group: Group): void {
   let index = Math.max(Math.min(prefetchedIndex, last), begun, raft.log.unloadedIndex);
   for (let bytes = 0; index < last && bytes < ENTRY_BYTES_MAX && !isBusy(node); index++) {
     const entry = entryAt(raft.log, logIndex(index + 1));
-    const fetcher = new Fetcher(node, store);
     bytes += entry.length;
-    if (entryKind(entry) === ENTRY_KIND.COMMANDS) node.values.summary.visit(entry, fetcher);
+    if (entryKind(entry) !== ENTRY_KIND.COMMANDS || isOfOwnClients(group, index + 1)) continue;
+    const fetcher = new Fetcher(node, store);
+    for (let at = ENTRY_HEADER_BYTES, left = entryCount(entry); left > 0; left--) {
+      const size = sizeAt(entry, at);
+      if (!node.values.hot.has(store, entry, at, entry.length))
+        fetcher.request({ source: entry, at, bytes: size });
+      at += size;
+    }
+    node.values.hot.forget();
     noteEntry(fetcher, index + 1);
   }
   group.prefetchedIndex = index;
-  node.values.summary.release();
+}
+
+/** Whether all requests of the entry came from this node's clients, and so had their values read by rule 1. */
+function isOfOwnClients(group: Group, index: number): boolean {
+  const rows = group.proposals.waiting.findLast((it) => it.index <= index);
+  if (rows?.index !== index || rows.term !== group.raft.currentTerm) return false;
+  const { requester, count } = rows.writes;
+  return requester.every((it, row) => row >= count || it instanceof ClientRequester);
 }
 
 function prefetchEffects(node: PrefetchView, group: Group): void {
@@ -132,10 +157,8 @@ function prefetchForwarded(node: PrefetchView, { readRounds, store }: Group): vo
   for (const { since, reads } of readRounds.requested) {
     const { bytes: source, count } = reads.batch;
     for (let row = 0, at = 0; since === node.now && row < count; row++, at += sizeAt(source, at)) {
-      const requester = reads.rows.requester[row]!;
-      if (requester.kind !== 'peer') continue;
-      const [operation, bytes] = [operationAt(source, at), sizeAt(source, at)];
-      new Fetcher(node, store).request({ requester, slot: 0, operation, source, at, bytes });
+      if (reads.rows.requester[row]!.kind === 'peer')
+        new Fetcher(node, store).request({ source, at, bytes: sizeAt(source, at) });
     }
   }
 }

@@ -5,6 +5,7 @@ import { newCommandView } from '../../core/command.ts';
 import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
 import type { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
 import type { Place } from '../../core/engine/cold/file-format.ts';
+import { HotRequests } from '../../core/engine/cold/hot-requests.ts';
 import type { Batch } from '../../core/engine/cold/spill.ts';
 import type { ColdValues, Damage, ValueFile } from '../../core/engine/cold/values.ts';
 import type { StoreState } from '../../core/engine/state.ts';
@@ -155,6 +156,7 @@ export class ValueWork {
   /** They read the requests and entries whose keys are prefetched. Routing is using the node's own summary. */
   readonly summary = new Summary();
   readonly head = newCommandView();
+  readonly hot = new HotRequests();
   readonly cellsAhead = new WeakMap<StoreState, CellsAhead>();
   /** The database of the last script. The effects of a script do not name theirs. */
   scriptDatabase = 0;

@@ -85,22 +85,14 @@ export function takeInputs(node: NodeState): void {
   clearList(node.inputs);
 }
 
-/** Rule 5. The last two are on that path only for the log, for Raft and for forwarded requests. */
-const isOnRequestPath = ({ kind }: NodeEvent): boolean =>
-  kind === 'received' ||
-  kind === 'connected' ||
-  kind === 'half-closed' ||
-  kind === 'closed' ||
-  kind === 'drained' ||
-  kind === 'unacknowledged' ||
-  kind === 'reads-waiting' ||
-  kind === 'reads-returned' ||
-  kind === 'commit-wanted' ||
-  kind === 'disk' ||
-  kind === 'peer-frame';
+/** The inputs that request no housekeeping (rule 5). The code that takes a disk's or a peer's may request it later. */
+const ON_REQUEST_PATH: ReadonlySet<NodeEvent['kind']> = new Set([
+  ...(['received', 'connected', 'half-closed', 'closed', 'drained', 'unacknowledged'] as const),
+  ...(['reads-waiting', 'reads-returned', 'commit-wanted', 'disk', 'peer-frame'] as const),
+]);
 
 function takeInput(node: NodeState, event: NodeEvent): void {
-  if (!isOnRequestPath(event)) requestHousekeeping(node);
+  if (!ON_REQUEST_PATH.has(event.kind)) requestHousekeeping(node);
   switch (event.kind) {
     case 'disk':
       diskCompleted(node, event.completion);

@@ -19,7 +19,7 @@ export interface Requester {
   readonly origin: BatchName | null;
   /** If it acts for a connection, as a part of a request does (spread.ts): the connection's own requester. */
   readonly whole?: Requester | undefined;
-  /** When it sends a refused request again by itself (forwarding/patience.ts). Most never do. */
+  /** In which clusters the requester sends a refused request again by itself (forwarding/patience.ts). */
   readonly retries?: 'always' | 'with several groups';
   /** It sends for many clients, and the end of one of its requests ends no other (proposals/gathering.ts). */
   readonly isForMany?: true;
@@ -33,10 +33,13 @@ export interface Requester {
   refuse(slot: number, code: ErrorCode, detail?: string | null): void;
   /** Replies that the request may or may not be applied. */
   endUnknown(slot: number): void;
-  /** Records that one of its requests runs with the group's entry at `index`. */
-  noteEntry(group: GroupId, index: LogIndex): void;
+  /**
+   * Records that one of its requests runs with the group's entry at `index`. Only connections and forwarded
+   * batches have this method and the next two, so call them on `whole` if there is one.
+   */
+  noteEntry?(group: GroupId, index: LogIndex): void;
   /** Records that this entry holds one of its writes. */
-  noteWrite(group: GroupId, index: LogIndex): void;
+  noteWrite?(group: GroupId, index: LogIndex): void;
   /** The newest entry of the group that its next read must see. */
-  lastEntry(group: GroupId): LogIndex;
+  lastEntry?(group: GroupId): LogIndex;
 }

@@ -31,10 +31,9 @@ import { Admission } from './admission.ts';
 import { ClientRequester } from './client-requester.ts';
 import { clientsOf } from './client-status.ts';
 import {
-  type Connection,
+  Connection,
   isBacklogged,
   isFinished,
-  newConnection,
   noteHeard,
   noteReplies,
   unsentLimit,
@@ -222,7 +221,7 @@ export class Connections {
       return;
     }
     this.#activity.counts.connections++;
-    const connection = newConnection(new ClientRequester(this, id), now, address);
+    const connection = new Connection(new ClientRequester(this, id), now, address);
     connection.localAddress = localAddress;
     this.logins.begin(connection);
     this.#rows.set(id, connection);

@@ -40,116 +40,80 @@ export interface PopReceipts {
   closed(): void;
 }
 
-export interface Connection {
+export class Connection {
   readonly id: ConnectionId;
   readonly address: string;
   /** The node's address that the client has connected to. It is empty without a socket. */
-  localAddress: string;
+  localAddress = '';
   readonly openedAt: Millis;
   readonly requester: Requester;
   readonly protocol: ProtocolState;
-  readonly slots: Slots;
-  isPaused: boolean;
+  readonly slots = new Slots();
+  isPaused = false;
   /** Reading is paused because the client writes faster than the log or the leader allows. */
-  isThrottled: boolean;
-  isClosing: boolean;
+  isThrottled = false;
+  isClosing = false;
   /** The client sends no more, and may still read. */
-  isHalfClosed: boolean;
+  isHalfClosed = false;
   /** From this time on, the port's count of unsent bytes includes the last large replies. */
-  countedAt: number;
-  isDirty: boolean;
+  countedAt = 0;
+  isDirty = false;
   /** The time of the last request bytes or reply. */
   activeAt: Millis;
   /** When bytes last arrived or reading resumed, and the next slot's number at that time. */
   heardAt: Millis;
-  firstSlotHeard: number;
+  firstSlotHeard = 0;
   /** Since when the client has been at its unsent limit without progress. 0: it is below it. */
-  stuckSince: number;
-  /** By group: the newest entry that a request of this connection runs with. */
-  readonly lastEntries: LogIndex[];
-  /** By group: the newest entry that holds a write of this connection. */
-  readonly lastWrites: LogIndex[];
-  /** By group: the slot after its newest held read, and after its newest forwarded request. */
-  readonly heldBefore: number[];
-  readonly forwardedBefore: number[];
+  stuckSince = 0;
+  /** For each group, the newest entry that a request of this connection runs with. */
+  readonly lastEntries: LogIndex[] = [];
+  /** For each group, the newest entry that holds a write of this connection. */
+  readonly lastWrites: LogIndex[] = [];
+  /** For each group, the slot after the newest read that this follower holds, and after the newest forwarded request. */
+  readonly heldBefore: number[] = [];
+  readonly forwardedBefore: number[] = [];
   /** Its reads are forwarded until then (forwarding/follower-reads.ts). */
-  forwardsUntil: number;
-  unsentBefore: number;
+  forwardsUntil = 0;
+  unsentBefore = 0;
   /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
-  unsent: number;
+  unsent = 0;
   /** `unsent` when it was last found above the limit of unread replies. 0: it is below. */
-  unreadBefore: number;
+  unreadBefore = 0;
   /** The client has stopped reading, perhaps until it has written its whole pipeline. */
-  isWritingFirst: boolean;
+  isWritingFirst = false;
   /** The requests parsed so far, and the estimated work of the unanswered ones (intake.ts). */
-  requests: number;
-  openWork: number;
+  requests = 0;
+  openWork = 0;
   /** By this factor its recent replies have exceeded their estimates (intake.ts, rule 5). */
-  underestimate: number;
-  readonly charges: Charges;
+  underestimate = 1;
+  readonly charges = new Charges();
   /** This connection's part of the bytes that the node holds for partial requests. */
-  heldBytes: number;
-  bytesIn: number;
-  bytesOut: number;
-  /** These two are for a native client. A Redis client has them in its protocol state. */
-  database: number;
-  lastCommand: number;
+  heldBytes = 0;
+  bytesIn = 0;
+  bytesOut = 0;
+  /** A native client's last database and command. A Redis client has them in its protocol state. */
+  database = 0;
+  lastCommand = 0;
   /** Whether the client has sent a blocking pop (worker-hosts.ts). */
-  isWorker: boolean;
+  isWorker = false;
   /** The client has spelt a held pop in lower case, which shows that it is not unnamed (resetting-clients.ts). */
-  popsInLowerCase: boolean;
+  popsInLowerCase = false;
   /** It may have taken an element that it has not pushed to a list yet (requests/after-pop.ts). */
-  mayHoldElement: boolean;
+  mayHoldElement = false;
   /** Null until it has sent a read that the reader could answer. */
-  borrower: Borrower | null;
+  borrower: Borrower | null = null;
   /** Null until it has sent a pop that the store may hold. */
-  receipts: PopReceipts | null;
-}
+  receipts: PopReceipts | null = null;
 
-export function newConnection(requester: Requester, now: Millis, address: string): Connection {
-  const { id } = requester;
-  return {
-    id,
-    address,
-    localAddress: '',
-    openedAt: now,
-    requester,
-    protocol: protocol.init({ connection: id, mode: 'unknown' }),
-    slots: new Slots(),
-    isPaused: false,
-    isThrottled: false,
-    isClosing: false,
-    isHalfClosed: false,
-    countedAt: 0,
-    isDirty: false,
-    activeAt: now,
-    heardAt: now,
-    firstSlotHeard: 0,
-    stuckSince: 0,
-    lastEntries: [],
-    lastWrites: [],
-    heldBefore: [],
-    forwardedBefore: [],
-    forwardsUntil: 0,
-    unsentBefore: 0,
-    unsent: 0,
-    unreadBefore: 0,
-    isWritingFirst: false,
-    requests: 0,
-    openWork: 0,
-    underestimate: 1,
-    charges: new Charges(),
-    heldBytes: 0,
-    bytesIn: 0,
-    bytesOut: 0,
-    database: 0,
-    lastCommand: 0,
-    isWorker: false,
-    popsInLowerCase: false,
-    mayHoldElement: false,
-    borrower: null,
-    receipts: null,
-  };
+  constructor(requester: Requester, now: Millis, address: string) {
+    this.id = requester.id;
+    this.address = address;
+    this.requester = requester;
+    this.protocol = protocol.init({ connection: requester.id, mode: 'unknown' });
+    this.openedAt = now;
+    this.activeAt = now;
+    this.heardAt = now;
+  }
 }
 
 export function noteHeard(connection: Connection, now: Millis): void {

@@ -34,13 +34,13 @@ export const SLOT = {
   BUILDING: 7,
 } as const;
 
-/** In place of a slot's group: it has parts in several, or it waits for requests of others. */
+/** The group of a request that has parts in several groups, or that waits for requests of other groups. */
 export const SEVERAL = 0xffff;
 
 /** No column exceeds 64 bytes. A longer typed array is allocated outside the heap, which is slow. */
 const ROWS_INITIAL = 8;
 
-/** By command byte: 1 for a write. */
+/** For each command byte: 1 if it is a write, else 0. */
 const WRITES = Uint8Array.from({ length: 256 }, (_, command) => {
   const operation = commandRow(command)?.operation ?? 0;
   return Number(operation !== 0 && !isRead(operation));
@@ -75,9 +75,9 @@ export class Slots {
   possibleWrites = 0;
   /** Bytes of replies that wait for an earlier one. */
   keptBytes = 0;
-  /** By group: the newest slot with a part that has run there. */
+  /** For each group, the newest slot of which a part has run there. */
   readonly #partsRun: number[] = [];
-  /** By slot: the results of its parts, which count as kept. */
+  /** For each slot, the bytes of the results of its parts. They count in `keptBytes`. */
   #partBytes: Map<number, number> | null = null;
 
   get pending(): number {
@@ -206,41 +206,28 @@ export class Slots {
 
   #grow(): void {
     const size = this.seq.length * 2;
-    const old = { ...this };
-    const oldMask = this.seq.length - 1;
-    this.seq = new Uint32Array(size);
-    this.command = new Uint8Array(size);
-    this.flags = new Uint8Array(size);
-    this.state = new Uint8Array(size);
-    this.isSent = new Uint8Array(size);
-    this.group = new Uint16Array(size);
-    this.staleMs = new Uint32Array(size);
-    this.since = new Float64Array(size);
-    this.row = new Uint32Array(size);
-    this.lane = new Array(size).fill(null);
-    this.kept = new Array(size).fill(null);
-    this.failure = new Array(size).fill(null);
-    this.reply = new Array(size).fill(null);
-    this.tag = new Uint16Array(size);
-    this.trace = new Array(size).fill(null);
-    for (let slot = this.head; slot < this.tail; slot++) {
-      const from = slot & oldMask;
-      const to = slot & (size - 1);
-      this.seq[to] = old.seq[from]!;
-      this.command[to] = old.command[from]!;
-      this.flags[to] = old.flags[from]!;
-      this.state[to] = old.state[from]!;
-      this.isSent[to] = old.isSent[from]!;
-      this.group[to] = old.group[from]!;
-      this.staleMs[to] = old.staleMs[from]!;
-      this.since[to] = old.since[from]!;
-      this.row[to] = old.row[from]!;
-      this.lane[to] = old.lane[from]!;
-      this.kept[to] = old.kept[from]!;
-      this.failure[to] = old.failure[from]!;
-      this.reply[to] = old.reply[from]!;
-      this.tag[to] = old.tag[from]!;
-      this.trace[to] = old.trace[from]!;
-    }
+    const moved = <Column extends { [row: number]: unknown; length: number }>(
+      from: Column,
+      to: Column,
+    ): Column => {
+      for (let slot = this.head; slot < this.tail; slot++)
+        to[slot & (size - 1)] = from[slot & (from.length - 1)];
+      return to;
+    };
+    this.seq = moved(this.seq, new Uint32Array(size));
+    this.command = moved(this.command, new Uint8Array(size));
+    this.flags = moved(this.flags, new Uint8Array(size));
+    this.state = moved(this.state, new Uint8Array(size));
+    this.isSent = moved(this.isSent, new Uint8Array(size));
+    this.group = moved(this.group, new Uint16Array(size));
+    this.staleMs = moved(this.staleMs, new Uint32Array(size));
+    this.since = moved(this.since, new Float64Array(size));
+    this.row = moved(this.row, new Uint32Array(size));
+    this.tag = moved(this.tag, new Uint16Array(size));
+    this.lane = moved(this.lane, new Array(size).fill(null));
+    this.kept = moved(this.kept, new Array(size).fill(null));
+    this.failure = moved(this.failure, new Array(size).fill(null));
+    this.reply = moved(this.reply, new Array(size).fill(null));
+    this.trace = moved(this.trace, new Array(size).fill(null));
   }
 }

@@ -9,7 +9,6 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
-import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { encodeEtcdCommand, errorOfResult } from '../../core/etcd/command.ts';
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import { KIND, type Request } from '../../core/etcd/requests.ts';
@@ -18,6 +17,7 @@ import type { ResultLane } from '../../core/results.ts';
 import { OPERATION } from '../../core/types.ts';
 import { isClosing } from '../common.ts';
 import { execute } from '../forwarding/to-leader.ts';
+import { requestOf } from '../group-state/batch.ts';
 import type { Requester } from '../requester.ts';
 import { OWN_ID } from '../requests/replies.ts';
 import { errorOfRefusal } from './errors.ts';
@@ -112,9 +112,8 @@ export class Writes implements Requester {
   #send(write: Write): void {
     const { operation, command: source } = write;
     const slot = this.#next++;
-    const request = { requester: this, slot, operation, source, at: 0, bytes: source.length };
     this.#sent.set(slot, write);
-    execute(this.#node, this.#node.routes[0]!, request);
+    execute(this.#node, this.#node.routes[0]!, requestOf(this, slot, source, operation));
   }
 
   /** Sends new writes, and retries refused ones. Call it before the turn's proposals. */
@@ -193,14 +192,6 @@ export class Writes implements Requester {
   endUnknown(slot: number): void {
     const write = this.#take(slot);
     if (write !== undefined) this.#fail(write, ETCD_ERROR.TIMEOUT);
-  }
-
-  noteEntry(): void {}
-
-  noteWrite(): void {}
-
-  lastEntry(): LogIndex {
-    return ZERO_INDEX;
   }
 }
 

@@ -64,7 +64,8 @@ function blockedRequesters(group: Group, reads: Rows): Set<Requester> {
   for (const requester of new Set(reads.requester.slice(0, reads.count))) {
     const isWriting =
       writers.has(wholeOf(requester)) || (requester.kind === 'peer' && isPeerWriting);
-    if (isWriting || requester.lastEntry(group.id) > group.raft.commitIndex) blocked.add(requester);
+    const lastEntry = wholeOf(requester).lastEntry?.(group.id) ?? 0;
+    if (isWriting || lastEntry > group.raft.commitIndex) blocked.add(requester);
   }
   return blocked;
 }

@@ -10,7 +10,7 @@
  */
 
 import { putU32, putU64 } from '../../base/bytes.ts';
-import { type LogIndex, NEVER, ZERO_INDEX } from '../../base/units.ts';
+import { NEVER } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import {
   decodeSettled,
@@ -254,13 +254,5 @@ export class Settlements implements Requester {
 
   endUnknown(slot: number): void {
     this.refuse(slot);
-  }
-
-  noteEntry(): void {}
-
-  noteWrite(): void {}
-
-  lastEntry(): LogIndex {
-    return ZERO_INDEX;
   }
 }

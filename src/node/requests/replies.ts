@@ -91,7 +91,7 @@ export function noteEntry(rows: Rows, group: Group, index: LogIndex): void {
   for (let row = 0; row < rows.count; row++) {
     const requester = rows.requester[row]!;
     if (row > 0 && requester === rows.requester[row - 1]) continue;
-    requester.noteEntry(group.id, index);
+    (requester.whole ?? requester).noteEntry?.(group.id, index);
   }
 }
 
@@ -112,7 +112,7 @@ export function lastEntry(rows: Rows, group: Group): LogIndex {
   for (let row = 0; row < rows.count; row++) {
     const requester = rows.requester[row]!;
     if (row > 0 && requester === rows.requester[row - 1]) continue;
-    const index = requester.lastEntry(group.id);
+    const index = (requester.whole ?? requester).lastEntry?.(group.id) ?? 0;
     if (index > last) last = index;
   }
   return last as LogIndex;
@@ -123,7 +123,7 @@ function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
   for (let row = 0; row < rows.count; row++) {
     const requester = rows.requester[row]!;
     if (row > 0 && requester === rows.requester[row - 1]) continue;
-    requester.noteWrite(group.id, index);
+    (requester.whole ?? requester).noteWrite?.(group.id, index);
   }
 }
 

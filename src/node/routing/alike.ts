@@ -22,6 +22,9 @@ import { roomOf } from '../storage/room.ts';
 import { enter } from './dispatch.ts';
 import type { RoutingView } from './view.ts';
 
+const { GET, PUT, DELETE, INCREMENT, APPEND, COMMANDS, READ_COMMANDS } = OPERATION;
+const BATCHED = new Set<number>([GET, PUT, DELETE, INCREMENT, APPEND, COMMANDS, READ_COMMANDS]);
+
 /** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
 export function batchAlike(
   node: RoutingView,
@@ -63,7 +66,8 @@ export function batchAlike(
       slots.staleMs[slots.at(request.slot)] = staleMs;
       staleReads.append(request.source, request.at, request.bytes, 0);
       staleReads.rows.push(request.requester, request.slot);
-    } else if (group.damageOf === null) appendToBatch(node, group, request);
+    } else if (group.damageOf === null || group.damageOf(request) === null)
+      appendToBatch(node, group, request);
     else addToBatch(node, group, request);
   }
   if (isGet) counters.gets += last - row;
@@ -74,13 +78,11 @@ export function batchAlike(
   return last;
 }
 
-/** Whether the row is a plain GET or PUT or a Redis client's command, and the next row is like it. */
+/** Whether the row is a plain operation on a key or a Redis client's command, and the next row is like it. */
 export function startsAlike(node: RoutingView, row: number): boolean {
   const { requests, call } = node.connections.out;
   const operation = requests.operation[row]!;
-  if (operation !== OPERATION.GET && operation !== OPERATION.PUT && !isCommandList(operation)) {
-    return false;
-  }
+  if (!BATCHED.has(operation)) return false;
   if (!isAlike(requests, row + 1, row) || node.crossings.isOn) return false;
   return !call.activity.wantsAll && node.ring?.isSplit === false;
 }

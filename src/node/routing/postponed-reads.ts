@@ -18,7 +18,7 @@
 
 import { putU32 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
-import { type GroupId, type LogIndex, NEVER } from '../../base/units.ts';
+import { NEVER } from '../../base/units.ts';
 import {
   COMMAND_FLAG,
   encodeCommand,
@@ -242,17 +242,5 @@ class Attempt implements Requester {
 
   endUnknown(slot: number): void {
     if (this.isOpen(slot)) this.whole.endUnknown(slot);
-  }
-
-  noteEntry(group: GroupId, index: LogIndex): void {
-    this.whole.noteEntry(group, index);
-  }
-
-  noteWrite(group: GroupId, index: LogIndex): void {
-    this.whole.noteWrite(group, index);
-  }
-
-  lastEntry(group: GroupId): LogIndex {
-    return this.whole.lastEntry(group);
   }
 }

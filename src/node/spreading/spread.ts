@@ -8,7 +8,7 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
-import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import type { GroupId } from '../../base/units.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
@@ -38,9 +38,9 @@ export interface Part {
 
 export interface Spread {
   readonly parts: readonly Part[];
-  /** Nobody waits for these. */
+  /** The parts whose results nobody waits for. */
   readonly errands: readonly Part[];
-  /** Takes a successful result for each part. */
+  /** Makes the reply from the parts' results, which are all successful. */
   merge(results: readonly Result[]): Result;
   /** Makes the second step from the merged result, even if that is an error reply. */
   next?(first: Result): Spread;
@@ -154,7 +154,7 @@ const hasRun = ({ status }: Result): boolean =>
 
 const isErrorReply = ({ value }: Result): boolean => value[RESULT_HEAD_BYTES] === MINUS;
 
-/** It stands for the client in one group. A result may come twice: from the leader and from a log. */
+/** The requester that stands for the client in one group. A result may come twice: from the leader and from a log. */
 class PartRequester implements Requester {
   readonly kind = 'client';
   readonly origin = null;
@@ -198,18 +198,6 @@ class PartRequester implements Requester {
     if (this.#end(slot))
       node.connections.endUnknown(this.id, slot, spread.parts[this.#part]!.group);
   }
-
-  noteEntry(group: GroupId, index: LogIndex): void {
-    this.whole.noteEntry(group, index);
-  }
-
-  noteWrite(group: GroupId, index: LogIndex): void {
-    this.whole.noteWrite(group, index);
-  }
-
-  lastEntry(group: GroupId): LogIndex {
-    return this.whole.lastEntry(group);
-  }
 }
 
 /** A write that the connection's later reads see, but whose outcome nobody is told. */
@@ -238,17 +226,5 @@ export class Errand implements Requester {
 
   endUnknown(): void {
     this.#isOpen = false;
-  }
-
-  noteEntry(group: GroupId, index: LogIndex): void {
-    this.whole?.noteEntry(group, index);
-  }
-
-  noteWrite(group: GroupId, index: LogIndex): void {
-    this.whole?.noteWrite(group, index);
-  }
-
-  lastEntry(): LogIndex {
-    return ZERO_INDEX;
   }
 }

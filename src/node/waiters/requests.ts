@@ -14,7 +14,6 @@
 import { BytePool } from '../../base/byte-pool.ts';
 import { putU32, putU64 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
-import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand, LABEL_BYTES, LABELLED_TICKET_BYTES } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { ResultLane } from '../../core/results.ts';
@@ -275,13 +274,5 @@ export class Requests implements Requester {
     write.fence = this.#next;
     const writes = this.#lost.get(write.route)?.writes ?? new Set();
     this.#lost.set(write.route, { writes: writes.add(write), sendAt: 0, waitMs: 0 });
-  }
-
-  noteEntry(): void {}
-
-  noteWrite(): void {}
-
-  lastEntry(): LogIndex {
-    return ZERO_INDEX;
   }
 }

@@ -7,25 +7,18 @@
 
 import { MAY_HOLD, POSTPONABLE } from '../core/protocol/requests.ts';
 import { RESP_FLAG } from '../core/protocol/resp/state.ts';
-import type { Connection } from './clients/connection.ts';
 import { hold } from './directory/polls.ts';
-import type { RoutedRequest } from './group-state/batch.ts';
 import { awaitOtherGroups } from './pubsub/message-order.ts';
 import { mayRunScript, withSubscriberCounts } from './pubsub/script-counts.ts';
 import { withTicket } from './redelivery/tickets.ts';
 import { markIfAfterPop } from './requests/after-pop.ts';
-import type { Reason, Route } from './route.ts';
+import type { Reason } from './route.ts';
+import type { RequestFeatures } from './routing/view.ts';
 import type { NodeState } from './state.ts';
 import { awaitValues } from './values/prefetch.ts';
 import { addWaiter } from './waiters/arrival.ts';
 
-function admit(
-  node: NodeState,
-  connection: Connection,
-  route: Route | null,
-  given: RoutedRequest,
-  flags: number,
-): RoutedRequest | null {
+const admit: RequestFeatures<NodeState>['admit'] = (node, connection, route, given, flags) => {
   // A feature may take the request over, or amend it.
   let request = given;
   const blocking = flags & RESP_FLAG.BLOCKS ? connection.protocol.resp?.wait : null;
@@ -44,7 +37,7 @@ function admit(
   if (node.space.memory.spill !== 'off') wait(node, awaitValues(node, route, request));
   if (node.planner.onlyPublishes) wait(node, awaitOtherGroups(node, route, connection, request));
   return request;
-}
+};
 
 function wait({ reasons }: NodeState, reason: Reason | null): void {
   if (reason !== null) reasons.push(reason);

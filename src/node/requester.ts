@@ -35,11 +35,9 @@ export interface Requester {
   endUnknown(slot: number): void;
   /**
    * Records that one of its requests runs with the group's entry at `index`. Only connections and forwarded
-   * batches have this method and the next two, so call them on `whole` if there is one.
+   * batches have this method and the next, so call them on `whole` if there is one.
    */
-  noteEntry?(group: GroupId, index: LogIndex): void;
-  /** Records that this entry holds one of its writes. */
-  noteWrite?(group: GroupId, index: LogIndex): void;
+  noteEntry?(group: GroupId, index: LogIndex, isWrite: boolean): void;
   /** The newest entry of the group that its next read must see. */
   lastEntry?(group: GroupId): LogIndex;
 }

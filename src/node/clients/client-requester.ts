@@ -33,16 +33,12 @@ export class ClientRequester implements Requester {
     this.#connections.endUnknown(this.id, slot);
   }
 
-  noteEntry(group: GroupId, index: LogIndex): void {
+  noteEntry(group: GroupId, index: LogIndex, isWrite: boolean): void {
     const connection = this.#connections.find(this.id);
     if (connection === null) return;
     while (connection.lastEntries.length <= group) connection.lastEntries.push(ZERO_INDEX);
     connection.lastEntries[group] = index;
-  }
-
-  noteWrite(group: GroupId, index: LogIndex): void {
-    const connection = this.#connections.find(this.id);
-    if (connection !== null) connection.lastWrites[group] = index;
+    if (isWrite) connection.lastWrites[group] = index;
   }
 
   lastEntry(group: GroupId): LogIndex {

@@ -307,11 +307,8 @@ export class Connections {
 
   /** Whether a Redis client waits for a reply in a pipeline whose writes may have run. */
   get hasOpenRedisWrites(): boolean {
-    for (const connection of this.#rows.values()) {
-      const { pending, possibleWrites } = connection.slots;
-      if (pending > 0 && possibleWrites > 0 && isRedisClient(connection)) return true;
-    }
-    return false;
+    const hasOpenWrites = ({ slots }: Connection) => slots.pending > 0 && slots.possibleWrites > 0;
+    return this.#rows.values().filter(isRedisClient).some(hasOpenWrites);
   }
 
   /** The request was proposed or forwarded. If it is lost now, its outcome is unknown. */

@@ -1,7 +1,7 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { SharedFields } from '../common.ts';
 import type { ReadIndexView } from '../feeds/view.ts';
-import type { RefusalView, StoreJobView } from '../requests/view.ts';
+import type { StoreJobView } from '../requests/view.ts';
 import type { DirectReads } from './state.ts';
 
 export interface DirectFields {
@@ -11,5 +11,4 @@ export interface DirectFields {
 export type DirectView = DirectFields &
   Pick<SharedFields, 'cluster'> &
   StoreJobView &
-  RefusalView &
   ReadIndexView;

@@ -11,6 +11,7 @@ import { clientLines } from '../../core/protocol/resp/commands/clients.ts';
 import {
   ALL_NODES,
   type AskingReply,
+  type Asks,
   CLIENT_IDS_PER_NODE,
   LIST_BYTES_MAX,
   nodeOfClient,
@@ -34,7 +35,7 @@ export function hold(
   node: DirectoryView,
   { id: connection }: Connection,
   slot: number,
-  { question, reply }: NonNullable<AskingReply['asks']>,
+  { question, reply }: Asks,
 ): void {
   const { polls, answered } = node.directory;
   if (polls.reduce((count, { held }) => count + held.length, answered.length) >= HELD_MAX) {

@@ -7,14 +7,14 @@
  *   failover.ts: SENTINEL FAILOVER
  */
 import type { NodeId } from '../../base/units.ts';
-import type { Answers, AskingReply, Place, Question } from '../../core/protocol/resp/directory.ts';
+import type { Answers, Asks, Place, Question } from '../../core/protocol/resp/directory.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 
 /** A request whose reply waits for other nodes. */
 export interface Held {
   readonly connection: ConnectionId;
   readonly slot: number;
-  readonly reply: NonNullable<AskingReply['asks']>['reply'];
+  readonly reply: Asks['reply'];
 }
 
 export interface Poll {

@@ -14,14 +14,13 @@
 
 import { assert } from '../../base/assert.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
-import { operationAt, sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { type CommonView, wake } from '../common.ts';
 import { askLeader, newRound } from '../feeds/barrier.ts';
 import { type Group, isTied } from '../group.ts';
-import type { RoutedRequest } from '../group-state/batch.ts';
+import { type RoutedRequest, requestsIn } from '../group-state/batch.ts';
 import type { FollowerReads, ForwardStream } from '../group-state/forward-stream.ts';
 import { levelOf, levelRefusal } from '../replication/feature-level.ts';
 import { runJob } from '../requests/store-jobs.ts';
@@ -51,8 +50,7 @@ export function holdRead(
   const isHeld = isReading && mayHold(node, route, connection, request.bytes);
   // This replica may not have applied a raise of the level yet.
   if (isHeld && levelRefusal(node, route.replica!, request) === null) {
-    held.batched.append(request.source, request.at, request.bytes, 0);
-    held.batched.rows.push(request.requester, request.slot);
+    held.batched.add(request);
     held.bytes += request.bytes;
     noteSlot(connection.heldBefore, route, request.slot);
     return true;
@@ -155,16 +153,9 @@ export function recallReads(node: ExecuteView, route: Route): void {
   if (held.batched.rows.count > 0) all.push(held.batched.take());
   held.batches = [];
   held.bytes = 0;
-  for (const { batch, rows } of all) {
-    const source = batch.bytes;
-    for (let row = 0, at = 0; row < rows.count; row++, at += sizeAt(source, at)) {
-      const operation = operationAt(source, at);
-      const bytes = sizeAt(source, at);
-      const requester = rows.requester[row]!;
-      const slot = rows.slot[row]!;
-      if (!requester.isOpen(slot)) continue;
-      addToStream(node, route, stream, { requester, slot, operation, source, at, bytes });
-    }
+  for (const reads of all) {
+    for (const [request] of requestsIn(reads))
+      if (request.requester.isOpen(request.slot)) addToStream(node, route, stream, request);
   }
   if (stream.batched.rows.count > 0) closeBatch(node, route);
 }

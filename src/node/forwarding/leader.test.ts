@@ -127,7 +127,7 @@ test('requests of an abandoned stream are not answered in the next stream', () =
   const requester = served.open(served.stream(from, group, LEADER_STREAM)!, 1, 1);
   const next = served.stream(from, group, { nonce: 2, term: 1 })!;
   // The old stream's write is in flight, so the new stream's requests run after it.
-  requester.noteEntry!(group.id, logIndex(9));
+  requester.noteEntry!(group.id, logIndex(9), false);
   expect(served.open(next, 1, 1).lastEntry!(group.id)).toBe(9);
   requester.endUnknown(0);
   const peers = { send: () => expect.unreachable() };

@@ -10,10 +10,9 @@
  * 3. If a value exceeds the turn's budget, all further reads of the stream are left to the leader.
  *    They may be retried (retry-reads.ts), and must not overtake each other.
  */
-import { operationAt, sizeAt } from '../../core/command.ts';
 import type { Origin } from '../../core/forward/origins.ts';
 import { isRead } from '../../core/types.ts';
-import { ReadBatchBuilder, type ReadRows, type Rows } from '../group-state/batch.ts';
+import { ReadBatchBuilder, type ReadRows, type Rows, requestAt } from '../group-state/batch.ts';
 import type { ForwardStream, Outstanding } from '../group-state/forward-stream.ts';
 import type { Requester } from '../requester.ts';
 import { isPatient } from './patience.ts';
@@ -37,16 +36,13 @@ export function readsBefore(
   for (const { batch: last, origin } of writes) {
     for (const batch of stream.outstanding) {
       if (batch.sequence > last.sequence) break;
-      const { rows, batch: sent } = batch.requests;
+      const { rows } = batch.requests;
       for (const end = batch === last ? origin.row : rows.count; batch.passedRows < end;) {
         const row = batch.passedRows++;
-        const size = sizeAt(sent.bytes, batch.passedBytes);
-        const isOpenRead = batch.isTracked && isRead(operationAt(sent.bytes, batch.passedBytes));
-        if (isOpenRead && mayRun(rows.requester[row]!, rows.slot[row]!)) {
-          reads.append(sent.bytes, batch.passedBytes, size, origin.ordinal);
-          reads.rows.push(rows.requester[row]!, rows.slot[row]!);
-        }
-        batch.passedBytes += size;
+        const request = requestAt(batch.requests, row, batch.passedBytes);
+        if (batch.isTracked && isRead(request.operation) && mayRun(request.requester, request.slot))
+          reads.add(request, origin.ordinal);
+        batch.passedBytes += request.bytes;
       }
     }
   }

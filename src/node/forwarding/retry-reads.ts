@@ -10,9 +10,8 @@
  * 3. A client with a full turn's worth of unsent replies is refused, as it would be on the leader.
  */
 
-import { newCommandView, readCommand } from '../../core/command.ts';
 import { isRead } from '../../core/types.ts';
-import type { RoutedRequest, Rows } from '../group-state/batch.ts';
+import { type RoutedRequest, type Rows, requestsIn } from '../group-state/batch.ts';
 import type { Outstanding } from '../group-state/forward-stream.ts';
 import type { Requester } from '../requester.ts';
 import { parkFirst } from '../requests/queues.ts';
@@ -74,19 +73,8 @@ function isReading({ connections, config }: ForwardingView, requester: Requester
 
 /** Yields the requests in execution order. */
 export function* requestsOf(batches: readonly Outstanding[]): Generator<ForwardedRequest> {
-  const command = newCommandView();
   for (const { requests } of batches) {
-    const { rows, batch } = requests;
-    const source = batch.bytes;
-    let at = 0;
-    for (let row = 0; row < rows.count && readCommand(source, at, source.length, command); row++) {
-      const { size: bytes, operation } = command;
-      const requester = rows.requester[row]!;
-      const slot = rows.slot[row]!;
-      if (slot !== RETRIED) {
-        yield { rows, row, request: { requester, slot, operation, source, at, bytes } };
-      }
-      at += bytes;
-    }
+    for (const [request, row] of requestsIn(requests))
+      if (request.slot !== RETRIED) yield { rows: requests.rows, row, request };
   }
 }

@@ -56,8 +56,7 @@ export function addToStream(
   const isFull = stream.batched.rows.count >= node.config.forwardRowsMax;
   const bytes = stream.batchedBytes + request.bytes;
   if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, route);
-  stream.batched.append(request.source, request.at, request.bytes, 0);
-  stream.batched.rows.push(request.requester, request.slot);
+  stream.batched.add(request);
   stream.batchedBytes += request.bytes;
   stream.waitingBytes += request.bytes;
   // A full window pauses the writers (proposals/throttle.ts).

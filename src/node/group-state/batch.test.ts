@@ -5,7 +5,7 @@ import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { addOrigin, ORIGIN_BYTES, readOrigins } from '../../core/forward/origins.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
 import type { Requester } from '../requester.ts';
-import { ReadBatchBuilder, WriteBatchBuilder } from './batch.ts';
+import { ReadBatchBuilder, requestOf, WriteBatchBuilder } from './batch.ts';
 
 const WRITER = { kind: 'client', id: 1 } as Requester;
 const READER = { kind: 'client', id: 2 } as Requester;
@@ -56,8 +56,7 @@ describe('a batch builder', () => {
             pieces.forEach(({ bytes, at, size }, row) => {
               writes.append(bytes, at, size);
               writes.rows.push(WRITER, row);
-              reads.append(bytes, at, size, row);
-              reads.rows.push(READER, row);
+              reads.add({ ...requestOf(READER, row, bytes), at, bytes: size }, row);
             });
             const whole = pieces.flatMap(({ bytes, at, size }) => [
               ...bytes.subarray(at, at + size),
@@ -85,8 +84,7 @@ describe('a batch builder', () => {
   test('returns a copy that later changes to the source do not affect', () => {
     const source = Uint8Array.of(1, 2, 3, 4);
     const reads = new ReadBatchBuilder();
-    reads.append(source, 0, 4, 0);
-    reads.rows.push(READER, 0);
+    reads.add(requestOf(READER, 0, source));
     const { batch } = reads.take();
     source.fill(9);
     expect([...batch.bytes]).toEqual([1, 2, 3, 4]);

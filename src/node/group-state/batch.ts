@@ -10,7 +10,7 @@
 import { BytePool } from '../../base/byte-pool.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { clearList } from '../../base/lists.ts';
-import { operationAt } from '../../core/command.ts';
+import { operationAt, sizeAt } from '../../core/command.ts';
 import type { ReadBatch } from '../../core/engine/state.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import {
@@ -204,6 +204,19 @@ export interface ReadRows {
   readonly rows: Rows;
 }
 
+/** The request in this row of the batch. Its command starts at `at`. */
+export function requestAt({ batch: { bytes: source }, rows }: ReadRows, row: number, at: number) {
+  const operation = operationAt(source, at);
+  const bytes = sizeAt(source, at);
+  return { requester: rows.requester[row]!, slot: rows.slot[row]!, operation, source, at, bytes };
+}
+
+/** Yields the batch's requests in their order, each with its row. */
+export function* requestsIn(reads: ReadRows): Generator<[RoutedRequest, number]> {
+  for (let row = 0, at = 0; row < reads.rows.count; row++, at += sizeAt(reads.batch.bytes, at))
+    yield [requestAt(reads, row, at), row];
+}
+
 export class ReadBatchBuilder {
   rows = new Rows();
   #ordinals = new Uint32Array(ORDINALS_INITIAL);
@@ -211,11 +224,12 @@ export class ReadBatchBuilder {
   readonly #body = new Bytes();
 
   /** `ordinal`: how many commands of the turn's entry come before the read. */
-  append(source: Uint8Array, at: number, size: number, ordinal: number): void {
-    this.#body.append(source, at, size);
+  add({ requester, slot, source, at, bytes }: RoutedRequest, ordinal = 0): void {
+    this.#body.append(source, at, bytes);
     const row = this.rows.count;
     if (row === this.#ordinals.length) this.#growOrdinals();
     this.#ordinals[row] = ordinal;
+    this.rows.push(requester, slot);
   }
 
   take(): ReadRows {

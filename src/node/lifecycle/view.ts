@@ -10,7 +10,6 @@ import type { RedeliveryFields } from '../redelivery/view.ts';
 import type { HashCheckView, RepairFields } from '../repair/view.ts';
 import type { CreationView, DropView, ReplicasFields } from '../replicas/view.ts';
 import type { ReplicationFields, WalStepView } from '../replication/view.ts';
-import type { RefusalView } from '../requests/view.ts';
 import type { RoutingFields } from '../routing/view.ts';
 import type { SnapshotsFields } from '../snapshots/view.ts';
 import type { IdentityView, StorageFields } from '../storage/view.ts';
@@ -38,7 +37,6 @@ export type LifecycleView = Pick<SharedFields, 'cluster' | 'givenConfig' | 'prev
   Pick<RedeliveryFields, 'redelivery'> &
   Pick<WaitersFields, 'waiters'> &
   Pick<RoutingFields, 'userWatch'> &
-  RefusalView &
   WalStepView &
   IdentityView &
   ReadIndexView &

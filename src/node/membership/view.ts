@@ -7,7 +7,6 @@ import type { CommonView, SharedFields } from '../common.ts';
 import type { OwnEntryView, ProposingView } from '../proposals/view.ts';
 import type { RepairFields } from '../repair/view.ts';
 import type { CreationView } from '../replicas/view.ts';
-import type { RefusalView } from '../requests/view.ts';
 import type { IdentityView, StorageFields } from '../storage/view.ts';
 import type { MemberWatch } from './state.ts';
 
@@ -39,7 +38,6 @@ export type MembershipView = MembershipFields &
   Pick<SharedFields, 'cluster'> &
   Pick<StorageFields, 'adopting'> &
   Pick<RepairFields, 'repair'> &
-  RefusalView &
   IdentityView &
   OwnEntryView &
   ProposingView &

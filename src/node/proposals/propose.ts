@@ -85,8 +85,7 @@ export function appendToBatch(node: ProposingView, group: Group, request: Routed
   const { source, at, bytes, requester, slot } = request;
   wake(node, group);
   if (isRead(request.operation)) {
-    group.batch.reads.append(source, at, bytes, group.batch.writes.rows.count);
-    group.batch.reads.rows.push(requester, slot);
+    group.batch.reads.add(request, group.batch.writes.rows.count);
     return;
   }
   const { writes } = group.batch;

@@ -9,10 +9,9 @@
  * 3. Until the commit index advances, a read waits only for the writes of its own connection.
  */
 
-import { sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
-import { ReadBatchBuilder, type Rows } from '../group-state/batch.ts';
+import { ReadBatchBuilder, type Rows, requestsIn } from '../group-state/batch.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { Requester } from '../requester.ts';
 import { forgetReads, refuse, wholeOf } from '../requests/replies.ts';
@@ -42,15 +41,11 @@ export const areReadsBlocked = ({ raft, readRounds }: Group): boolean =>
 export function takeUnblockedReads(group: Group): ReadBatchBuilder {
   const unblocked = new ReadBatchBuilder();
   if (group.batch.reads.rows.count === 0) return unblocked;
-  const { batch, rows } = group.batch.reads.take();
-  const blocked = blockedRequesters(group, rows);
-  let at = 0;
-  for (let row = 0; row < rows.count; row++) {
-    const size = sizeAt(batch.bytes, at);
-    const builder = blocked.has(rows.requester[row]!) ? group.batch.reads : unblocked;
-    builder.append(batch.bytes, at, size, batch.ordinals[row]!);
-    builder.rows.push(rows.requester[row]!, rows.slot[row]!);
-    at += size;
+  const reads = group.batch.reads.take();
+  const blocked = blockedRequesters(group, reads.rows);
+  for (const [request, row] of requestsIn(reads)) {
+    const builder = blocked.has(request.requester) ? group.batch.reads : unblocked;
+    builder.add(request, reads.batch.ordinals[row]!);
   }
   return unblocked;
 }

@@ -12,12 +12,11 @@
  * 4. If another leader wrote that entry and a key is still due, the read is refused.
  */
 
-import { sizeAt } from '../../core/command.ts';
 import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
 import { STATUS } from '../../core/types.ts';
 import type { CommonView } from '../common.ts';
 import type { Group, Retry, SafeReads } from '../group.ts';
-import { ReadBatchBuilder } from '../group-state/batch.ts';
+import { ReadBatchBuilder, requestsIn } from '../group-state/batch.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { Requester } from '../requester.ts';
 import { answerRow, refuse, wholeOf } from '../requests/replies.ts';
@@ -35,16 +34,13 @@ export function answerOrDelay(
   first: number,
 ): void {
   const { expiring, delayed } = group.readRounds;
-  const { batch, rows } = round.reads;
   const lane = node.storeOut.reads;
   const waiting = new ReadBatchBuilder();
-  for (let row = 0, at = 0; row < rows.count; row++, at += sizeAt(batch.bytes, at)) {
-    const requester = rows.requester[row]!;
-    if (lane.status[first + row] === STATUS.EXPIRY_PENDING) delayed.add(keyOf(requester));
-    if (delayed.has(keyOf(requester))) {
-      waiting.append(batch.bytes, at, sizeAt(batch.bytes, at), 0);
-      waiting.rows.push(requester, rows.slot[row]!);
-    } else answerRow(node, rows, row, { lane, first });
+  for (const [request, row] of requestsIn(round.reads)) {
+    const key = keyOf(request.requester);
+    if (lane.status[first + row] === STATUS.EXPIRY_PENDING) delayed.add(key);
+    if (delayed.has(key)) waiting.add(request);
+    else answerRow(node, round.reads.rows, row, { lane, first });
   }
   if (waiting.rows.count === 0) return;
   // Earlier reads may not have seen this state yet.

@@ -1,5 +1,5 @@
 /** This folder owns no field of the node's state. ../common.ts explains views. */
 import type { ReadIndexView } from '../feeds/view.ts';
-import type { RefusalView, StoreJobView } from '../requests/view.ts';
+import type { RequestsFields, StoreJobView } from '../requests/view.ts';
 
-export type ReadsView = StoreJobView & RefusalView & ReadIndexView;
+export type ReadsView = StoreJobView & Pick<RequestsFields, 'served'> & ReadIndexView;

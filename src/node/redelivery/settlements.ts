@@ -23,6 +23,7 @@ import {
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import { execute, sendsAtOnce } from '../forwarding/to-leader.ts';
+import { requestOf } from '../group-state/batch.ts';
 import type { Requester } from '../requester.ts';
 import { OWN_ID } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
@@ -169,8 +170,7 @@ export class Settlements implements Requester {
     this.#sent = { settlement, pops };
     const operation = OPERATION.COMMANDS;
     const source = encodeCommand({ operation, value });
-    const bytes = { source, at: 0, bytes: source.length };
-    execute(node, route, { requester: this, slot: ++this.#slot, operation, ...bytes });
+    execute(node, route, requestOf(this, ++this.#slot, source));
   }
 
   /** The first pop of `#restores` whose copy has not made room for others, and was not flushed. */

@@ -11,7 +11,7 @@ import type { Group } from '../group.ts';
 import type { Rows } from '../group-state/batch.ts';
 import { notePart, readStopwatch } from '../metrics/stages.ts';
 import type { Requester } from '../requester.ts';
-import type { RefusalView, RequestsView, StoreJobView } from './view.ts';
+import type { RequestsView, StoreJobView } from './view.ts';
 
 /** The id of the requesters that send the node's own requests, such as those for etcd's API. */
 export const OWN_ID = -1;
@@ -82,16 +82,15 @@ export function endUnknown(rows: Rows): void {
 /** The rows are in the group's entry at `index`. If it is lost, their outcome is unknown. */
 export function markProposed(node: CommonView, rows: Rows, group: Group, index: LogIndex): void {
   markSent(node, rows);
-  noteEntry(rows, group, index);
-  noteWrites(rows, group, index);
+  noteEntry(rows, group, index, true);
 }
 
-/** The rows, reads or writes, are executed with the group's entry at `index`. */
-export function noteEntry(rows: Rows, group: Group, index: LogIndex): void {
+/** Records that the rows run with the group's entry at `index`. `forgetReads` keeps only the record of writes. */
+export function noteEntry(rows: Rows, group: Group, index: LogIndex, areWrites = false): void {
   for (let row = 0; row < rows.count; row++) {
     const requester = rows.requester[row]!;
     if (row > 0 && requester === rows.requester[row - 1]) continue;
-    (requester.whole ?? requester).noteEntry?.(group.id, index);
+    (requester.whole ?? requester).noteEntry?.(group.id, index, areWrites);
   }
 }
 
@@ -118,17 +117,11 @@ export function lastEntry(rows: Rows, group: Group): LogIndex {
   return last as LogIndex;
 }
 
-/** Records the entry as the requesters' last write. `forgetReads` keeps this record. */
-function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
-  for (let row = 0; row < rows.count; row++) {
-    const requester = rows.requester[row]!;
-    if (row > 0 && requester === rows.requester[row - 1]) continue;
-    (requester.whole ?? requester).noteWrite?.(group.id, index);
-  }
-}
-
 /** After blocked reads were refused, each requester must see only its own writes. */
-export function forgetReads(node: RefusalView, group: Group): void {
+export function forgetReads(
+  node: Pick<RequestsView, 'connections' | 'served'>,
+  group: Group,
+): void {
   for (const { lastEntries, lastWrites } of node.connections.all()) {
     const { id } = group;
     if (id >= lastEntries.length) continue;

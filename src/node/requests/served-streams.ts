@@ -342,14 +342,10 @@ class PeerRequester implements Requester {
     this.#served.endUnknown(this.id, slot);
   }
 
-  noteEntry(_group: GroupId, index: LogIndex): void {
+  noteEntry(_group: GroupId, index: LogIndex, isWrite: boolean): void {
     const stream = this.#served.streamOf(this.id);
     if (stream !== null && index > stream.lastEntry) stream.lastEntry = index;
-  }
-
-  noteWrite(_group: GroupId, index: LogIndex): void {
-    const stream = this.#served.streamOf(this.id);
-    if (stream !== null && index > stream.lastWrite) stream.lastWrite = index;
+    if (stream !== null && isWrite && index > stream.lastWrite) stream.lastWrite = index;
   }
 
   lastEntry(_group: GroupId): LogIndex {

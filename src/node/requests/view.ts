@@ -29,7 +29,4 @@ export type StoreJobView = Pick<RequestsFields, 'pausedJob' | 'storeOut'> &
   Pick<SharedFields, 'hasGrown' | 'readerGuard'> &
   CommonView;
 
-/** What it takes to refuse the reads that wait. */
-export type RefusalView = Pick<RequestsFields, 'served'> & CommonView;
-
 export type RequestsView = RequestsFields & TimingView & StoreJobView;

@@ -116,8 +116,7 @@ export function sendStale(node: RoutingView, route: Route, request: RoutedReques
   const at = slots.at(request.slot);
   slots.staleMs[at] = Math.max(slots.staleMs[at]!, ageOf(node, group));
   wake(node, group);
-  group.batch.staleReads.append(request.source, request.at, request.bytes, 0);
-  group.batch.staleReads.rows.push(request.requester, request.slot);
+  group.batch.staleReads.add(request);
 }
 
 /** Why this node cannot serve reads from the group's state, or null. */

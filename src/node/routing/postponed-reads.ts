@@ -46,20 +46,30 @@ export const RUNS_MAX = 8;
 
 const NONE = new Uint8Array(0);
 
-interface Read {
+/** A search from its first attempt to its reply. */
+class Read {
   readonly connection: Connection;
   readonly slot: number;
   readonly route: Route;
-  readonly label: Uint8Array;
+  readonly label = new Uint8Array(LABEL_BYTES);
   readonly payload: Uint8Array;
   /** How often the command has begun from the start and was then postponed. */
-  runs: number;
-  isQueued: boolean;
-  isSent: boolean;
+  runs = 0;
+  isQueued = false;
+  isSent = false;
   /** The number of the read's last repeated attempt. The node counts those of all reads together. */
-  attempt: number;
+  attempt = 0;
   /** The stamp that log time must reach (rule 6), and the time after which the read goes to the leader instead. */
-  due: { readonly stamp: number; readonly until: number } | null;
+  due: { readonly stamp: number; readonly until: number } | null = null;
+
+  constructor(route: Route, connection: Connection, { slot, source, at, bytes }: RoutedRequest) {
+    const view = newCommandView();
+    readCommand(source, at, at + bytes, view);
+    this.payload = source.slice(view.valueAt, view.valueAt + view.valueBytes);
+    this.connection = connection;
+    this.slot = slot;
+    this.route = route;
+  }
 }
 
 const isOpen = ({ connection, slot }: Read): boolean => connection.requester.isOpen(slot);
@@ -75,51 +85,22 @@ export class PostponedReads {
   #chosen: Read | null = null;
 
   /** The first attempt of a client's lone READ_COMMANDS. */
-  begin(
-    node: RoutingView,
-    route: Route,
-    connection: Connection,
-    request: RoutedRequest,
-  ): RoutedRequest {
-    const view = newCommandView();
-    readCommand(request.source, request.at, request.at + request.bytes, view);
-    const payload = request.source.slice(view.valueAt, view.valueAt + view.valueBytes);
-    const label = this.#newLabel(node);
-    const { slot } = request;
-    const read = {
-      connection,
-      slot,
-      route,
-      label,
-      payload,
-      runs: 0,
-      isQueued: false,
-      isSent: false,
-      attempt: 0,
-      due: null,
-    };
-    return this.#attempt(node, read);
-  }
-
-  /** No label may come again, even after a restart, or a read could get the moment of an earlier one. */
-  #newLabel({ config, nonce }: RoutingView): Uint8Array {
-    const label = new Uint8Array(LABEL_BYTES);
+  begin(node: RoutingView, route: Route, connection: Connection, request: RoutedRequest) {
+    const read = new Read(route, connection, request);
+    // No label may come again, even after a restart, or a read could get the moment of an earlier one.
     this.#labels = (this.#labels + 1) >>> 0;
-    putU32(label, 0, config.id);
-    putU32(label, 4, this.#labels);
-    putU32(label, 8, nonce);
-    return label;
+    putU32(read.label, 0, node.config.id);
+    putU32(read.label, 4, this.#labels);
+    putU32(read.label, 8, node.nonce);
+    return this.#attempt(node, read);
   }
 
   #attempt(node: RoutingView, read: Read, onlyContinues = false): RoutedRequest {
     const operation = OPERATION.READ_COMMANDS;
     const flags = COMMAND_FLAG.MAY_POSTPONE | (read.isQueued ? COMMAND_FLAG.REPEATED : 0);
     const marks = onlyContinues || read.runs < RUNS_MAX ? { flags, key: read.label } : {};
-    const source = encodeCommand({
-      operation,
-      value: onlyContinues ? NONE : read.payload,
-      ...marks,
-    });
+    const value = onlyContinues ? NONE : read.payload;
+    const source = encodeCommand({ operation, value, ...marks });
     const requester = new Attempt(node, read, (hasRun) => this.#postpone(node, read, hasRun));
     read.isSent = true;
     return requestOf(requester, read.slot, source, operation);
@@ -168,17 +149,15 @@ export class PostponedReads {
   }
 
   #resend(node: RoutingView, read: Read): void {
-    const { connection, route, slot } = read;
+    const { connection, route } = read;
     const group = servingReplica(route);
     this.#chosen = null;
     read.attempt = ++this.#attempts;
     const store = group?.rebuild === null ? group.store : null;
     const hasBegun = store?.hooks.postponed?.has(read.label) === true;
     if (hasBegun || (store !== null && read.due !== null && store.logTime >= read.due.stamp)) {
-      const { requester, source, bytes } = this.#attempt(node, read, hasBegun);
       wake(node, group!);
-      group!.batch.staleReads.append(source, 0, bytes, 0);
-      group!.batch.staleReads.rows.push(requester, slot);
+      group!.batch.staleReads.add(this.#attempt(node, read, hasBegun));
     } else {
       // A follower begins the search itself, even if the connection's short reads go to the leader.
       connection.forwardsUntil = 0;

@@ -7,22 +7,26 @@
  */
 
 import type { GroupId } from '../../base/units.ts';
+import { DATABASE_AT } from '../../core/command.ts';
+import type { RequestLane } from '../../core/protocol/requests.ts';
 import type { AskingReply } from '../../core/protocol/resp/directory.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { isRedisClient } from '../clients/retry-words.ts';
 import { SEVERAL } from '../clients/slots.ts';
-import { isClosing } from '../common.ts';
+import { findGroup, isClosing } from '../common.ts';
 import { endStaleStreams } from '../forwarding/follower.ts';
-import type { RoutedRequest } from '../group-state/batch.ts';
+import type { RoutedRequest, Rows } from '../group-state/batch.ts';
+import { addToBatch, appendToBatch } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
+import { offeredLevel } from '../replication/feature-level.ts';
 import { refuseOne } from '../requests/replies.ts';
 import { withDrawnId } from '../spreading/group-sessions.ts';
 import { crossingDetail } from '../spreading/planner.ts';
 import { type Send, type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
-import { batchAlike, startsAlike } from './alike.ts';
+import { roomOf } from '../storage/room.ts';
 import { enter, isStale, resumeWaiting, send, sendStale } from './dispatch.ts';
 import { mayHoldRequests } from './users.ts';
 import type { RoutingView } from './view.ts';
@@ -108,10 +112,7 @@ function routeCommand(
   const isPlanned = node.ring.isSplit && !isPop;
   const plan = isPlanned ? node.planner.plan(node, request, row) : CATALOG_GROUP;
   if (plan === 'CROSSSLOT') {
-    node.connections.refuse(connection.id, slot, {
-      code: plan,
-      detail: crossingDetail(node, request),
-    });
+    connection.requester.refuse(slot, plan, crossingDetail(node, request));
     return;
   }
   const isWrite = !isRead(operation);
@@ -155,3 +156,88 @@ function routePlanned(
 /** A client that takes a stale read or a redirect is better served by another node. */
 const mayHold = (node: RoutingView, flags: number): boolean =>
   (flags & (FLAG.STALE | FLAG.REDIRECT)) === 0 && mayHoldRequests(node);
+
+const { GET, PUT, DELETE, INCREMENT, APPEND, COMMANDS, READ_COMMANDS } = OPERATION;
+const BATCHED = new Set<number>([GET, PUT, DELETE, INCREMENT, APPEND, COMMANDS, READ_COMMANDS]);
+
+/**
+ * The fast path for pipelines: the rows that are like `request`, which came from `row`, join the batch that it has
+ * joined. The first one that a feature amends or lets wait ends the run. Returns the last row that was taken.
+ *
+ * It skips the checks of `routeCommand` and of propose.ts. Those read only the request's kind, its database, and
+ * state that routing does not change. The words matter only to a leader that is short of space, or that has
+ * offered more commands than its feature level has.
+ */
+function batchAlike(
+  node: RoutingView,
+  connection: Connection,
+  row: number,
+  request: RoutedRequest,
+): number {
+  const group = findGroup(node, CATALOG_GROUP);
+  if (group === null) return row;
+  const { connections, counters } = node;
+  const { requests } = connections.out;
+  const { reads, writes, staleReads } = group.batch;
+  const isGet = isRead(request.operation);
+  if (isCommandList(request.operation)) {
+    const isShort = !isGet && roomOf(node, group).growthRefusal !== null;
+    const isUnsure = offeredLevel(node) > (group.store.settings?.featureLevel ?? 0);
+    const isNearlyFull = connections.workers.needMargin && !isGet;
+    if (isShort || isNearlyFull || isUnsure || connection.protocol.resp === null) return row;
+  }
+  const flags = requests.flags[row]!;
+  const isStaleRead = isGet && (flags & FLAG.STALE) !== 0;
+  if (!isLast((isStaleRead ? staleReads : isGet ? reads : writes).rows, request)) return row;
+  const { slots } = connection;
+  const staleMs = slots.staleMs[slots.at(request.slot)]!;
+  let last = row;
+  let bytes = 0;
+  while (isAlike(requests, last + 1, row)) {
+    last++;
+    request.slot = connections.openSlot(connection, last, true);
+    request.at = requests.at[last]!;
+    request.bytes = requests.bytes[last]!;
+    bytes += request.bytes;
+    const admitted = node.features.admit(node, connection, group.route, request, flags);
+    if (admitted !== request || node.reasons.length > 0) {
+      if (admitted !== null) enter(node, group.route, connection, admitted);
+      break;
+    }
+    if (isStaleRead) {
+      slots.staleMs[slots.at(request.slot)] = staleMs;
+      staleReads.add(request);
+    } else if (group.damageOf?.(request)) addToBatch(node, group, request);
+    else appendToBatch(node, group, request);
+  }
+  if (isGet) counters.gets += last - row;
+  else {
+    counters.puts += last - row;
+    noteWrite(node.throttle.turn, connection, bytes);
+  }
+  return last;
+}
+
+/** Whether the row is a plain operation on a key or a Redis client's command, and the next row is like it. */
+function startsAlike(node: RoutingView, row: number): boolean {
+  const { requests, call } = node.connections.out;
+  const operation = requests.operation[row]!;
+  if (!BATCHED.has(operation)) return false;
+  if (!isAlike(requests, row + 1, row) || node.crossings.isOn) return false;
+  return !call.activity.wantsAll && node.ring?.isSplit === false;
+}
+
+const isLast = ({ count, requester, slot }: Rows, request: RoutedRequest): boolean =>
+  count > 0 && requester[count - 1] === request.requester && slot[count - 1] === request.slot;
+
+function isAlike(requests: RequestLane, row: number, first: number): boolean {
+  const { connection, operation, flags, commands, at } = requests;
+  return (
+    row < requests.count &&
+    connection[row] === connection[first] &&
+    operation[row] === operation[first] &&
+    flags[row] === flags[first] &&
+    requests.error[row] === null &&
+    commands[at[row]! + DATABASE_AT] === commands[at[first]! + DATABASE_AT]
+  );
+}

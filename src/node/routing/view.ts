@@ -1,7 +1,7 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 
 import type { Millis } from '../../base/units.ts';
-import type { AskingReply } from '../../core/protocol/resp/directory.ts';
+import type { Asks } from '../../core/protocol/resp/directory.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { SharedFields } from '../common.ts';
 import type { ForwardingView } from '../forwarding/view.ts';
@@ -10,7 +10,7 @@ import type { StatusView } from '../metrics/view.ts';
 import type { OwnEntryView } from '../proposals/view.ts';
 import type { ReplicasFields } from '../replicas/view.ts';
 import type { FreshnessView, ReplicationFields } from '../replication/view.ts';
-import type { RefusalView, RequestsFields } from '../requests/view.ts';
+import type { RequestsFields } from '../requests/view.ts';
 import type { Reason, Route } from '../route.ts';
 import type { SpreadingFields } from '../spreading/view.ts';
 import type { PostponedReads } from './postponed-reads.ts';
@@ -30,12 +30,7 @@ export interface RequestFeatures<Node> {
     flags: number,
   ): RoutedRequest | null;
   /** Takes over a command that the node answers itself once it has asked other nodes. */
-  askPeers(
-    node: Node,
-    connection: Connection,
-    slot: number,
-    asks: NonNullable<AskingReply['asks']>,
-  ): void;
+  askPeers(node: Node, connection: Connection, slot: number, asks: Asks): void;
 }
 
 export interface RoutingFields {
@@ -50,12 +45,11 @@ export interface RoutingFields {
 
 export type RoutingView = RoutingFields &
   Pick<SharedFields, 'cluster'> &
-  Pick<RequestsFields, 'running' | 'storeBudget'> &
+  Pick<RequestsFields, 'running' | 'served' | 'storeBudget'> &
   Pick<SpreadingFields, 'crossings' | 'planner'> &
   Pick<ReplicationFields, 'oldLevel'> &
   Pick<ReplicasFields, 'usersLagMsMax'> &
   StatusView &
-  RefusalView &
   FreshnessView &
   OwnEntryView &
   ForwardingView;

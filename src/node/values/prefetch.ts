@@ -16,7 +16,7 @@ import { forEachEffect } from '../../core/features/scripts/public.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
 import { ClientRequester } from '../clients/client-requester.ts';
 import { type Group, isLeading } from '../group.ts';
-import { copyOf, type RoutedRequest } from '../group-state/batch.ts';
+import { copyOf, type RoutedRequest, requestsIn } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
 import { AWAITED_MS, Fetcher, hasRoomFor, READS_MAX } from './fetcher.ts';
 import type { Prefetch, ValueWait } from './state.ts';
@@ -122,7 +122,9 @@ function isOfOwnClients(group: Group, index: number): boolean {
   const rows = group.proposals.waiting.findLast((it) => it.index <= index);
   if (rows?.index !== index || rows.term !== group.raft.currentTerm) return false;
   const { requester, count } = rows.writes;
-  return requester.every((it, row) => row >= count || it instanceof ClientRequester);
+  for (let row = 0; row < count; row++)
+    if (!(requester[row] instanceof ClientRequester)) return false;
+  return true;
 }
 
 function prefetchEffects(node: PrefetchView, group: Group): void {
@@ -155,10 +157,8 @@ export function awaitsValues({ values, now }: PrefetchView, group: Group): boole
 
 function prefetchForwarded(node: PrefetchView, { readRounds, store }: Group): void {
   for (const { since, reads } of readRounds.requested) {
-    const { bytes: source, count } = reads.batch;
-    for (let row = 0, at = 0; since === node.now && row < count; row++, at += sizeAt(source, at)) {
-      if (reads.rows.requester[row]!.kind === 'peer')
-        new Fetcher(node, store).request({ source, at, bytes: sizeAt(source, at) });
-    }
+    if (since !== node.now) continue;
+    for (const [request] of requestsIn(reads))
+      if (request.requester.kind === 'peer') new Fetcher(node, store).request(request);
   }
 }

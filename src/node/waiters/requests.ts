@@ -23,6 +23,7 @@ import { isFollowed, wantReports } from '../feeds/progress.ts';
 import { forEachLabel, readResults } from '../feeds/report.ts';
 import { execute, sendsAtOnce } from '../forwarding/to-leader.ts';
 import type { Group } from '../group.ts';
+import { requestOf } from '../group-state/batch.ts';
 import { KIND } from '../group-state/feed.ts';
 import type { Pop } from '../redelivery/state.ts';
 import { keyOf } from '../redelivery/tickets.ts';
@@ -123,12 +124,10 @@ export class Requests implements Requester {
 
   /** A read of this node's replica. */
   look(node: WaitersView, group: Group, value: Uint8Array, answered: Answered): void {
-    const { staleReads } = group.batch;
     wake(node, group);
     const command = encodeCommand({ operation: OPERATION.READ_COMMANDS, value });
     this.#reads.set(this.#next, answered);
-    staleReads.append(command, 0, command.length, 0);
-    staleReads.rows.push(this, this.#next++);
+    group.batch.staleReads.add(requestOf(this, this.#next++, command));
   }
 
   write(node: WaitersView, route: Route, value: Uint8Array, handlers: WriteHandlers): void {
@@ -148,9 +147,7 @@ export class Requests implements Requester {
   }
 
   #send(node: WaitersView, route: Route, command: Parameters<typeof encodeCommand>[0]): void {
-    const source = encodeCommand(command);
-    const [slot, { operation }] = [this.#next++, command];
-    execute(node, route, { requester: this, slot, operation, source, at: 0, bytes: source.length });
+    execute(node, route, requestOf(this, this.#next++, encodeCommand(command)));
   }
 
   /** Sends the empty writes that are due, and stops waiting for a replica that lags. */

@@ -74,7 +74,7 @@ export class HotRequests {
     prefetchKeys(table, source, false);
     const hasColdCells = store.tables.some((each) => each.database === PAGES && each.coldBytes > 0);
     for (let key = 0; key < ahead.count; key++) {
-      const exists = table.locate(source, ahead.from[key]!, ahead.to[key]!);
+      const exists = table.findRow(source, key);
       if (exists)
         readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
       const mayBeCold = exists && (record.isCold || (hasColdCells && hasTrees(record)));

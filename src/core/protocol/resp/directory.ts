@@ -63,6 +63,8 @@ export interface AskingReply extends Reply {
   readonly asks?: { readonly question: Question; readonly reply: (answers: Answers) => Reply };
 }
 
+export type Asks = NonNullable<AskingReply['asks']>;
+
 export const NO_ANSWERS: Answers = new Map();
 
 export const IN_EXEC = error('ERR another node cannot be asked inside a transaction');

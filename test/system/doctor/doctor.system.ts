@@ -292,7 +292,7 @@ async function fullStore(machines: Machines): Promise<void> {
 const memoryInfo = async (link: RespConnection): Promise<string> =>
   textOf(await link.call('INFO', 'memory'))!;
 
-/** Keys never leave memory, so long ones fill it. */
+/** Small values never leave memory, so they fill it. */
 async function fullMemory(machines: Machines): Promise<void> {
   machines.start(15, ['--memory-limit', '512MiB', '--quota', '1GiB']);
   await untilReady([15]);
@@ -303,12 +303,14 @@ async function fullMemory(machines: Machines): Promise<void> {
     )!;
     return { used: Number(used), ratio: Number(used) / Number(limit) };
   };
-  for (let n = 0; (await fillOf()).ratio < 0.82; n++) {
-    await link.pipeline(
-      Array.from({ length: 40 }, (_, at) => ['SET', `${n}:${at}:`.padEnd(50_000, 'k'), 'v']),
+  const value = 'v'.repeat(200);
+  for (let n = 0, fill = await fillOf(); fill.ratio < 0.82; n++, fill = await fillOf()) {
+    await link.call(
+      'MSET',
+      ...Array.from({ length: 8000 }, (_, at) => [`${n}:${at}`, value]).flat(),
     );
     // The node measures its memory only at intervals, so a quick loop would overshoot.
-    await eventually(async () => assert.ok((await fillOf()).used >= (n + 1) * 2_000_000));
+    await eventually(async () => assert.ok((await fillOf()).used > fill.used));
   }
   await expect(
     [LAUNCHER, 'doctor', addressOf(15)],

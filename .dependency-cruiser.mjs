@@ -28,9 +28,9 @@ const ABOVE = '^(ui|scripts|test|bench|deploy)/';
 const NODE = '^src/node/';
 const NODE_FOLDER = '^src/node/[^/]+/';
 /** The files beside the folders that every folder may import. */
-const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.ts$';
+const NODE_SHARED = '^src/node/(common|group|route|config|contract)\\.ts$';
 
-/** Those of them that describe the node's state. The other three lie below all folders. */
+/** Those of them that describe the node's state. The other two lie below all folders. */
 const NODE_STATE = '^src/node/(common|group|route)\\.ts$';
 
 /** The top folders of src. Each imports only those before it, even types. */
@@ -265,9 +265,9 @@ export default {
     ),
     mustNotImport(
       'node-shared-files-are-leaves',
-      'config.ts, contract.ts and requester.ts lie below the rest of the node.',
+      'config.ts and contract.ts lie below the rest of the node.',
       { path: NODE_SHARED, pathNot: NODE_STATE },
-      { path: NODE, pathNot: '^src/node/(config|contract|requester)\\.ts$' },
+      { path: NODE, pathNot: '^src/node/(config|contract)\\.ts$' },
     ),
     mustNotImport(
       'node-state-imports-no-later-folder',
@@ -293,7 +293,7 @@ export default {
       { path: nodeFolders('clients'), pathNot: TEST },
       {
         path: NODE,
-        pathNot: [nodeFolders('clients'), '^src/node/(config|requester)\\.ts$'],
+        pathNot: [nodeFolders('clients'), '^src/node/config\\.ts$'],
       },
     ),
     mustNotImport(
@@ -311,6 +311,7 @@ export default {
           nodeFolders('clients'),
           '^src/node/(forwarding/(leader|follower)|requests/served-streams)\\.ts$',
         ],
+        pathNot: '^src/node/clients/requester\\.ts$',
       },
     ),
     mustNotImport(

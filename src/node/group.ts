@@ -20,6 +20,7 @@ import type { LeaderState, RaftState } from '../core/raft/state.ts';
 import { isSaving, type SnapshotsState } from '../core/snapshots/state.ts';
 import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
+import type { Requester } from './clients/requester.ts';
 import type {
   ReadBatchBuilder,
   ReadRows,
@@ -31,7 +32,6 @@ import type { IndexQuestion, IndexRound } from './group-state/feed.ts';
 import type { HeldMessages } from './group-state/held-messages.ts';
 import type { Freshness, GroupEffects, GroupReads, LogClock } from './group-state/log-progress.ts';
 import type { GroupRoom } from './group-state/room.ts';
-import type { Requester } from './requester.ts';
 import type { Route, Routing } from './route.ts';
 
 export interface Group {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import type { Requester } from '../../../src/node/clients/requester.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { DirectoryState } from '../../../src/node/directory/state.ts';
 import { DOUBT_TIMEOUTS } from '../../../src/node/forwarding/in-doubt.ts';
 import { Rows } from '../../../src/node/group-state/batch.ts';
-import type { Requester } from '../../../src/node/requester.ts';
 import { RequestTimeout } from '../../../src/node/requests/request-timeout.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { checkRequestsTracked, checkRequestTimeouts } from './request-completion.ts';

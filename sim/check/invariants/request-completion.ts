@@ -15,11 +15,11 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
+import type { Requester } from '../../../src/node/clients/requester.ts';
 import { findGroup } from '../../../src/node/common.ts';
 import { DOUBT_TIMEOUTS } from '../../../src/node/forwarding/in-doubt.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
 import type { Rows } from '../../../src/node/group-state/batch.ts';
-import type { Requester } from '../../../src/node/requester.ts';
 import { ERRAND_ID, wholeOf } from '../../../src/node/requests/replies.ts';
 import type { Route } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';

@@ -3,8 +3,8 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { ConnectionId } from '../../ports/net.ts';
-import type { Requester } from '../requester.ts';
 import type { Connections } from './connection-table.ts';
+import type { Requester } from './requester.ts';
 
 export class ClientRequester implements Requester {
   readonly kind = 'client';

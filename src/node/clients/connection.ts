@@ -7,9 +7,9 @@ import { protocol } from '../../core/protocol/step.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
-import type { Requester } from '../requester.ts';
 import { Charges } from './charges.ts';
 import type { Borrower } from './loans.ts';
+import type { Requester } from './requester.ts';
 import { Slots } from './slots.ts';
 
 /** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */

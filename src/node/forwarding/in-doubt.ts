@@ -6,10 +6,10 @@
  * So a node that says LOADING holds the requests of that connection beyond their timeout.
  */
 
+import type { Requester } from '../clients/requester.ts';
 import { isRedisClient } from '../clients/retry-words.ts';
 import type { CommonView } from '../common.ts';
 import type { Rows } from '../group-state/batch.ts';
-import type { Requester } from '../requester.ts';
 
 /** A write in doubt waits for at most this many request timeouts. */
 export const DOUBT_TIMEOUTS = 12;

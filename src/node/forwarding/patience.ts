@@ -1,10 +1,10 @@
 /** Which clients wait for the outcome of their writes when the leader changes (outcomes.ts, rule 5). */
 
 import { isFormed } from '../../core/raft/configurations.ts';
+import type { Requester } from '../clients/requester.ts';
 import type { CommonView } from '../common.ts';
 import { type Group, isTransferring } from '../group.ts';
 import type { Rows } from '../group-state/batch.ts';
-import type { Requester } from '../requester.ts';
 import type { ExecuteView } from './view.ts';
 
 export function isPatient({ connections, routes }: CommonView, { id }: Requester): boolean {

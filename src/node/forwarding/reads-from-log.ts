@@ -12,9 +12,9 @@
  */
 import type { Origin } from '../../core/forward/origins.ts';
 import { isRead } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import { ReadBatchBuilder, type ReadRows, type Rows, requestAt } from '../group-state/batch.ts';
 import type { ForwardStream, Outstanding } from '../group-state/forward-stream.ts';
-import type { Requester } from '../requester.ts';
 import { isPatient } from './patience.ts';
 import type { ForwardingView } from './view.ts';
 

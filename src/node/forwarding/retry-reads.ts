@@ -11,9 +11,9 @@
  */
 
 import { isRead } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import { type RoutedRequest, type Rows, requestsIn } from '../group-state/batch.ts';
 import type { Outstanding } from '../group-state/forward-stream.ts';
-import type { Requester } from '../requester.ts';
 import { parkFirst } from '../requests/queues.ts';
 import { wholeOf } from '../requests/replies.ts';
 import type { Route } from '../route.ts';

@@ -15,11 +15,13 @@ export type ExecuteView = Pick<ForwardingFields, 'streams'> &
   Pick<SharedFields, 'nonce'> &
   ProposingView;
 
-export type ForwardingView = ForwardingFields &
-  Pick<SharedFields, 'previousTurnAt'> &
+/** What it takes to end a stream to a leader, and to run its open requests again (follower.ts). */
+export type StreamEndView = Pick<SharedFields, 'previousTurnAt'> &
   Pick<RequestsFields, 'scriptCosts'> &
   Pick<SpreadingFields, 'forwarded'> &
   Pick<ProposalsFields, 'throttle'> &
   StoreJobView &
   ReadIndexView &
   ExecuteView;
+
+export type ForwardingView = ForwardingFields & StreamEndView;

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { addOrigin, ORIGIN_BYTES, readOrigins } from '../../core/forward/origins.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
-import type { Requester } from '../requester.ts';
+import type { Requester } from '../clients/requester.ts';
 import { ReadBatchBuilder, requestOf, WriteBatchBuilder } from './batch.ts';
 
 const WRITER = { kind: 'client', id: 1 } as Requester;

@@ -20,7 +20,7 @@ import {
   writeOrigins,
 } from '../../core/forward/origins.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
-import type { Requester } from '../requester.ts';
+import type { Requester } from '../clients/requester.ts';
 
 const BYTES_INITIAL = 16 * 1024;
 /** Small, because one entry in the log keeps its whole buffer alive. */

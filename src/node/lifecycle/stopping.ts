@@ -16,6 +16,7 @@
 
 import { millis } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import type { PhaseView } from '../common.ts';
 import { advance, isAboutToStop, LAST_REPLIES_MS, type Stopping } from '../common.ts';
 import { isPatient } from '../forwarding/patience.ts';
@@ -23,7 +24,6 @@ import { transferLeadership, transferTarget } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import { stepGossip } from '../membership/gossip.ts';
 import { endThrottle } from '../proposals/throttle.ts';
-import type { Requester } from '../requester.ts';
 import { refuseAllWaiting } from '../requests/queues.ts';
 import { leaderOf } from '../route.ts';
 import type { LifecycleView } from './view.ts';

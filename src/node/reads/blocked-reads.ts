@@ -10,10 +10,10 @@
  */
 
 import { lastIndex } from '../../core/raft/log.ts';
+import type { Requester } from '../clients/requester.ts';
 import type { Group } from '../group.ts';
 import { ReadBatchBuilder, type Rows, requestsIn } from '../group-state/batch.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { Requester } from '../requester.ts';
 import { forgetReads, refuse, wholeOf } from '../requests/replies.ts';
 import { resolveReadRounds } from './leader-reads.ts';
 import type { ReadsView } from './view.ts';

@@ -14,11 +14,11 @@
 
 import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
 import { STATUS } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import type { CommonView } from '../common.ts';
 import type { Group, Retry, SafeReads } from '../group.ts';
 import { ReadBatchBuilder, requestsIn } from '../group-state/batch.ts';
 import { stampOf } from '../replication/log-clock.ts';
-import type { Requester } from '../requester.ts';
 import { answerRow, refuse, wholeOf } from '../requests/replies.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import type { ReadsView } from './view.ts';

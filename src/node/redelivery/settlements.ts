@@ -22,9 +22,9 @@ import {
 } from '../../core/features/redelivery/public.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import { execute, sendsAtOnce } from '../forwarding/to-leader.ts';
 import { requestOf } from '../group-state/batch.ts';
-import type { Requester } from '../requester.ts';
 import { OWN_ID } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import type { Pop } from './state.ts';

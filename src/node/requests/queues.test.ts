@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { NEVER } from '../../base/units.ts';
+import type { Requester } from '../clients/requester.ts';
 import { type CommonView, Counters } from '../common.ts';
 import { type RoutedRequest, requestOf } from '../group-state/batch.ts';
-import type { Requester } from '../requester.ts';
 import type { Route } from '../route.ts';
 import { enqueue, park, parkFirst, refuseWaiting, resumeQueues } from './queues.ts';
 

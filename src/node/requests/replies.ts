@@ -6,11 +6,11 @@ import type { LogIndex } from '../../base/units.ts';
 import type { ReadBatch } from '../../core/engine/state.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import type { Rows } from '../group-state/batch.ts';
 import { notePart, readStopwatch } from '../metrics/stages.ts';
-import type { Requester } from '../requester.ts';
 import type { RequestsView, StoreJobView } from './view.ts';
 
 /** The id of the requesters that send the node's own requests, such as those for etcd's API. */

@@ -20,8 +20,8 @@ import {
 import type { BatchName } from '../../core/forward/origins.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { type Member, STATUS } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import type { Group } from '../group.ts';
-import type { Requester } from '../requester.ts';
 
 /** Reserved for each row of a reply. Any error code or number fits. */
 export const ROW_RESERVED_BYTES = 48;

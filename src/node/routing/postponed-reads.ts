@@ -29,10 +29,10 @@ import {
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import type { Requester } from '../clients/requester.ts';
 import { wake } from '../common.ts';
 import { WAIT_HEARTBEATS } from '../forwarding/follower-reads.ts';
 import { type RoutedRequest, requestOf } from '../group-state/batch.ts';
-import type { Requester } from '../requester.ts';
 import { enqueue } from '../requests/queues.ts';
 import { refuseOne } from '../requests/replies.ts';
 import { type Route, servingReplica } from '../route.ts';

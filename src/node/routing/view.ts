@@ -4,7 +4,7 @@ import type { Millis } from '../../base/units.ts';
 import type { Asks } from '../../core/protocol/resp/directory.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { SharedFields } from '../common.ts';
-import type { ForwardingView } from '../forwarding/view.ts';
+import type { StreamEndView } from '../forwarding/view.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';
 import type { StatusView } from '../metrics/view.ts';
 import type { OwnEntryView } from '../proposals/view.ts';
@@ -52,4 +52,4 @@ export type RoutingView = RoutingFields &
   StatusView &
   FreshnessView &
   OwnEntryView &
-  ForwardingView;
+  StreamEndView;

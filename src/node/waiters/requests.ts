@@ -18,6 +18,7 @@ import { encodeCommand, LABEL_BYTES, LABELLED_TICKET_BYTES } from '../../core/co
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import type { Requester } from '../clients/requester.ts';
 import { wake } from '../common.ts';
 import { isFollowed, wantReports } from '../feeds/progress.ts';
 import { forEachLabel, readResults } from '../feeds/report.ts';
@@ -27,7 +28,6 @@ import { requestOf } from '../group-state/batch.ts';
 import { KIND } from '../group-state/feed.ts';
 import type { Pop } from '../redelivery/state.ts';
 import { keyOf } from '../redelivery/tickets.ts';
-import type { Requester } from '../requester.ts';
 import { OWN_ID } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import type { WaitersView } from './view.ts';

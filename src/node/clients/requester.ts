@@ -1,8 +1,8 @@
 /** The handle through which any folder replies to a request. requests/replies.ts has the functions that use it. */
-import type { ErrorCode } from '../base/errors.ts';
-import type { GroupId, LogIndex } from '../base/units.ts';
-import type { BatchName } from '../core/forward/origins.ts';
-import type { ResultLane } from '../core/results.ts';
+import type { ErrorCode } from '../../base/errors.ts';
+import type { GroupId, LogIndex } from '../../base/units.ts';
+import type { BatchName } from '../../core/forward/origins.ts';
+import type { ResultLane } from '../../core/results.ts';
 
 /**
  * Where a request came from, and where its reply goes. `slot` is the request's number there.

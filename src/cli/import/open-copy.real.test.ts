@@ -1,8 +1,11 @@
 /** Open targets in the states that test/system/secured does not reach. Our own node plays etcd. */
 import { expect, test } from 'vitest';
+import { RestoreLogin } from '../../backup/restore/login.ts';
+import { Target } from '../../backup/restore/target.ts';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
 import { allOfEtcd, putEtcd, TIMEOUT_MS } from '../../backup/testing/standby-stage.ts';
 import { EXIT } from '../../base/exit.ts';
+import { ANONYMOUS } from '../../client/access.ts';
 import { fromEtcd } from './etcd.ts';
 
 async function start() {
@@ -53,4 +56,28 @@ test('the next importer closes a copy that an earlier one has left open, and nam
   await expect(run('', { follow: true })).rejects.toThrow(/the login of an admin \(ops\)/);
   await expect(target.run('DBSIZE')).rejects.toMatchObject({ code: 'AUTH_REQUIRED' });
   await first;
+});
+
+test('a restore refuses an open target if only certificates have protected its keys', async () => {
+  const [source, node, { account }] = [
+    await LoneNode.boot(),
+    await LoneNode.boot(),
+    new Transcript(),
+  ];
+  const job = {
+    plan: await source.backUp(),
+    target: new Target(node.client),
+    account,
+    isDryRun: false,
+  };
+  const reached = { nodes: [node.address()], access: ANONYMOUS, timeoutMs: TIMEOUT_MS };
+  const demand = (setsUsers: boolean, allowsOpen = false) => {
+    const login = new RestoreLogin(reached, allowsOpen, account.progress);
+    return login.demandClosed(job, setsUsers).finally(() => login.close());
+  };
+  await demand(true);
+  Object.assign(job.plan.archive.fulls[0]!.manifest, { needsCertificate: true });
+  for (const setsUsers of [true, false])
+    await expect(demand(setsUsers)).rejects.toThrow(/needs a certificate/);
+  await demand(true, true);
 });

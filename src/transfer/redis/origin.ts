@@ -144,7 +144,9 @@ export class RedisOrigin implements Origin {
     const role = info.get('role') ?? fieldOf(hello!, 'role') ?? 'master';
     if (role === 'master' || info.has('apex_quota')) return address;
     if (!info.has('role')) {
-      this.#note(`${serverAt(address)} is a replica, and may be out of date. It refused INFO`);
+      if (this.#role === null)
+        this.#note(`${serverAt(address)} is a replica, and may be out of date. It refused INFO`);
+      this.#role ??= 'replica';
       return address;
     }
     return await this.#replicaOrMaster().catch((error) => {

@@ -33,6 +33,23 @@ async function fromReplica({ master, replica, cluster }: Servers): Promise<void>
   for (const server of [master, replica]) assert.match(await ask(server, 'INFO'), /sync_full:1\r/);
 }
 
+/** A plain import reads the master of a replica that is cut off, and refuses if it cannot. */
+async function fromCutOff({ master, replica, cluster }: Servers): Promise<void> {
+  const url = `redis://${addressText(replica)}`;
+  const copy = () => run([LAUNCHER, 'import', url, '--to', cluster.nodes(), '--match', 'late']);
+  const allow = (...rules: string[]) => ask(master, 'ACL', 'SETUSER', 'default', ...rules);
+  await allow('-psync', '-sync');
+  await ask(master, 'CLIENT', 'KILL', 'TYPE', 'replica');
+  await ask(master, 'SET', 'late', '1');
+  await untilTold(replica, ['INFO'], /master_link_status:down/);
+  demandEnd(await copy(), EXIT.OK, /copied 1 key/);
+  await allow('-info');
+  demandEnd(await copy(), EXIT.UNAVAILABLE, /link to its master is down/);
+  await allow('+@all');
+  await ask(master, 'DEL', 'late');
+  await untilTold(replica, ['INFO'], /master_link_status:up/);
+}
+
 async function fromSentinel(sentinel: Address, { master, replica, cluster }: Servers) {
   const url = `redis://${addressText(sentinel)}`;
   const copy = (from: string, env = {}) =>
@@ -72,6 +89,7 @@ export const topologies = (fixture: Fixture): Promise<void> =>
     await ask(replica!, 'REPLICAOF', master!.host, `${master!.port}`);
     await untilTold(replica!, ['INFO'], /master_link_status:up/);
     await fromReplica(servers);
+    await fromCutOff(servers);
     await ask(cluster.address(1), 'FLUSHALL');
     await fromSentinel(await startSentinel(fixture, master!), servers);
   });

@@ -79,7 +79,7 @@ test('after an interrupted promotion, only a promotion opens the standby', async
     /a promotion has begun/,
   );
   await promote({ ...sides, isForced: false }, progress.account);
-  expect(await target.run('SET kept 1', 'DBSIZE')).toBe(1);
+  expect(await target.run('SET kept 1', 'DEL lock', 'DBSIZE')).toBe(1);
   await importer;
 });
 

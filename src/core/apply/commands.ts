@@ -26,7 +26,7 @@ import { DATABASES, OPERATION, STATUS } from '../types.ts';
 import { put, remove, runAsStep } from './native-writes.ts';
 import { runRequest } from './shortcuts/entrance.ts';
 import { releaseKey } from './shortcuts/held-key.ts';
-import { tryIncrement } from './shortcuts/increment.ts';
+import { tryNativeEdit } from './shortcuts/native-edit.ts';
 import { isWellFormed, usesDatabase } from './well-formed.ts';
 
 const NONE = new Uint8Array(0);
@@ -83,10 +83,10 @@ function executeSelected(
       remove(state, bytes, view, lane);
       return;
     case OPERATION.INCREMENT:
-      if (!tryIncrement(state, bytes, view, lane)) runAsStep(state, bytes, view, lane);
+    case OPERATION.APPEND:
+      if (!tryNativeEdit(state, bytes, view, lane)) runAsStep(state, bytes, view, lane);
       return;
     case OPERATION.COMPARE_AND_SWAP:
-    case OPERATION.APPEND:
       runAsStep(state, bytes, view, lane);
       return;
     case OPERATION.TRANSACTION:

@@ -2,10 +2,10 @@
  * The native operations that write one key. Our libraries send them, old logs hold them, and a Redis
  * client's plain SET, DEL, INCR and APPEND become them. Each pushes exactly one result row.
  *
- * COMPARE_AND_SWAP, INCREMENT and APPEND have no logic of their own. They run as the step of a
+ * COMPARE_AND_SWAP, INCREMENT and APPEND run as the step of a
  * transaction that does the same (transactions/key-writes.ts). PUT and DELETE never look at the old
  * value, so they work on the table without a draft. Only these two accept a key that holds a collection.
- * The shortcuts for a timed SET and for INCREMENT store their values with PUT's function, `setOnTable`.
+ * The shortcuts for a timed SET, INCREMENT and APPEND store their values with PUT's function, `setOnTable`.
  *
  * Native operations differ from steps in these ways, which released feature levels have fixed:
  *
@@ -20,9 +20,15 @@ import { assert } from '../../base/assert.ts';
 import { getU32 } from '../../base/bytes.ts';
 import { SINCE } from '../capabilities.ts';
 import { ABSENT, type CommandView } from '../command.ts';
-import { TYPE } from '../commands/collection.ts';
+import { type Span, TYPE } from '../commands/collection.ts';
 import { CHANGE } from '../engine/change-lane.ts';
-import { dropStoredTrees, nextRevision, removeRecord, storeRecord } from '../engine/changes.ts';
+import {
+  dropStoredTrees,
+  nextRevision,
+  removeRecord,
+  storeEdited,
+  storeRecord,
+} from '../engine/changes.ts';
 import { hasCapability } from '../engine/databases.ts';
 import { fitsEasily, judgeGrowth, pinnedBytesMax } from '../engine/quota/ceilings.ts';
 import { countedBytes } from '../engine/quota/margins.ts';
@@ -62,8 +68,13 @@ export function put(state: StoreState, bytes: Uint8Array, view: CommandView, lan
 /**
  * Stores the key, the value and the deadline in `scratch.write` as a string, and returns a status. With
  * `isPlainOnly`, it returns NOT_PLAIN for a collection, an expired key, or a store that may be full.
+ * With `appended`, the value is the key's large string followed by those bytes, and `write.value` is not read.
  */
-export function setOnTable(state: StoreState, isPlainOnly: boolean): number {
+export function setOnTable(
+  state: StoreState,
+  isPlainOnly: boolean,
+  appended: Span | null = null,
+): number {
   const { table, slab } = state;
   const { record, write } = state.scratch;
   let exists = table.locate(write.key, write.keyAt, write.keyAt + write.keyBytes);
@@ -86,7 +97,8 @@ export function setOnTable(state: StoreState, isPlainOnly: boolean): number {
   write.isTyped = false;
   write.revision = nextRevision(state);
   if (wasCollection) dropStoredTrees(state);
-  storeRecord(state);
+  if (appended === null) storeRecord(state);
+  else storeEdited(state, table.address, null, appended);
   if (wasCollection) state.hooks.dependents?.release();
   return STATUS.OK;
 }

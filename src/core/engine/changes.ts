@@ -10,7 +10,7 @@ import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { signedCrc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget/budget.ts';
-import { TYPE } from '../commands/collection.ts';
+import { type Span, TYPE } from '../commands/collection.ts';
 import { DATABASES } from '../types.ts';
 import { CHANGE, type ChangedKey, type ChangeLane } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
@@ -117,16 +117,21 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
  * Like `storeRecord`, but reuses the large record at `address` (see `editRecord`). That is the
  * located record, or one from `takeRecord`.
  */
-export function storeEdited(state: StoreState, address: number, edits: ValueEdits | null): void {
+export function storeEdited(
+  state: StoreState,
+  address: number,
+  edits: ValueEdits | null,
+  appended: Span | null = null,
+): void {
   const { table } = state;
   reportWrite(state);
   state.hooks.uses?.written(state);
   if (table.address !== 0) savePreimage(state);
   if (address === table.address) {
     table.beginRewrite();
-    table.endRewrite(editRecord(state, address, edits));
+    table.endRewrite(editRecord(state, address, edits, appended));
   } else {
-    storeAt(state, editRecord(state, address, edits));
+    storeAt(state, editRecord(state, address, edits, appended));
   }
 }
 

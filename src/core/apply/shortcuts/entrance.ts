@@ -9,11 +9,11 @@
  * Most requests are *lone*: one command, without conditions or rights. The files of this folder
  * leave out the parts of the general way that some lone commands do not need:
  *
- *   lone.ts       a command on one key           the loops over conditions, commands and changed keys
- *   held-key.ts   the next command on that key   finding the key again, and hashing its record each time
- *   timed-set.ts  SET with a time to live        its steps and the draft
- *   increment.ts  a native INCREMENT             the same; commands.ts calls it
- *   mget.ts       MGET in a batch of reads       the same; reads.ts calls it while it prefetches keys
+ *   lone.ts         a command on one key           the loops over conditions, commands and changed keys
+ *   held-key.ts     the next command on that key   finding the key again, and hashing its record each time
+ *   timed-set.ts    SET with a time to live        its steps and the draft
+ *   native-edit.ts  a native INCREMENT or APPEND   the same; commands.ts calls it
+ *   mget.ts         MGET in a batch of reads       the same; reads.ts calls it while it prefetches keys
  *
  * 1. A shortcut gives the general way's reply and state, so logs and replicas cannot tell which ran.
  *    shortcuts.long.test.ts compares them.

@@ -13,6 +13,7 @@
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c, patchCrc32c } from '../../../base/crc32c.ts';
 import { type Budget, WORK } from '../../budget/budget.ts';
+import type { Span } from '../../commands/collection.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { ValueEdits } from '../value-edits.ts';
 import { UNIT_BYTES } from './blocks.ts';
@@ -83,22 +84,28 @@ interface Editing {
 
 /**
  * Turns the large record at `address` into the one that `scratch.write` describes, and returns its
- * new address. `write.value` stands for the record's value with `edits`, so only its length is read.
+ * new address. `write.value` stands for the record's value with `edits` or `appended`, so only its length is read.
  * It is not shorter than that value. No digest or expiry heap may include the record meanwhile.
  */
-export function editRecord(state: Editing, address: number, edits: ValueEdits | null): number {
+export function editRecord(
+  state: Editing,
+  address: number,
+  edits: ValueEdits | null,
+  appended: Span | null = null,
+): number {
   const { slab, budget } = state;
   const { record, write } = state.scratch;
   readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
   if (record.isCold) {
     const hot = newRecord(slab, record);
     slab.free(address);
-    return editRecord(state, hot, edits);
+    return editRecord(state, hot, edits, appended);
   }
   const { valueBytes } = write;
   const moved = makeRoom(state, address, valueBytes);
   const { bytes, valueAt, valueBytes: oldBytes } = record;
-  bytes.fill(0, valueAt + oldBytes, valueAt + valueBytes);
+  if (appended === null) bytes.fill(0, valueAt + oldBytes, valueAt + valueBytes);
+  else copyBytes(bytes, valueAt + oldBytes, appended.source, appended.at, appended.bytes);
   if (edits !== null) applyEdits(state, edits, valueBytes);
   record.valueCrc = crc32c(bytes, valueAt + oldBytes, valueAt + valueBytes, record.valueCrc);
   record.valueBytes = valueBytes;

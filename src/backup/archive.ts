@@ -3,7 +3,7 @@ import type { Progress } from '../terminal/progress.ts';
 import { openFullFile } from './encryption/full-file.ts';
 import type { Omissions } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
-import { BackupFile } from './file.ts';
+import { BackupFile, mapAhead } from './file.ts';
 import {
   type FullManifest,
   type HeadManifest,
@@ -51,20 +51,10 @@ export interface Archive {
 }
 
 /** The results in order, with a few being worked on ahead. */
-export async function* inOrder<Item, Result>(
+export const inOrder = <Item, Result>(
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
-): AsyncGenerator<Result> {
-  const running: Promise<Result>[] = [];
-  for (let next = 0; next < items.length || running.length > 0;) {
-    while (next < items.length && running.length < READS_AT_ONCE) {
-      running.push(work(items[next++]!));
-      // It is awaited in its turn.
-      running.at(-1)!.catch(() => {});
-    }
-    yield await running.shift()!;
-  }
-}
+) => mapAhead(items, work, READS_AT_ONCE - 1);
 
 const idInName = (name: string): string => /^([0-9a-f]{12})-/.exec(name)?.[1] ?? '';
 const isHead = (name: string): boolean => name === headName(idInName(name));

@@ -15,6 +15,7 @@ import {
   ownDeadlineOf,
   TYPED,
 } from '../core/engine/collections/typed-value.ts';
+import { NO_VALUE } from '../core/engine/sessions/window.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { recordsOf } from '../core/engine/stored-records.ts';
 import {
@@ -125,20 +126,8 @@ export function* itemsOf(
 
 /** The same for all keys, without reading a value. */
 export function* headsOf(state: StoreState, time: number, level: number): Generator<ItemHead> {
-  for (const { database, records, leases } of databasesOf(state)) {
-    const isLeased = leasedAmong(state, leases ?? records());
-    for (const record of records()) {
-      const deadline = state.leaseClock.deadlineOf(record);
-      if (hasPassed(deadline, time)) continue;
-      yield {
-        database,
-        key: record.bytes.subarray(record.keyAt, record.keyAt + record.keyBytes),
-        endsAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
-        bytes: logicalBytesOf(record, level),
-        isLeased: isLeased(record),
-      };
-    }
-  }
+  for (const database of databasesOf(state))
+    yield* itemsAmong({ ...database, isHeadOnly: true }, time, () => true, level);
 }
 
 const databasesOf = (state: StoreState): Database[] =>
@@ -158,26 +147,30 @@ interface Database {
   readonly records: () => Iterable<RecordView>;
   /** The records that are leases, if they are known without a walk. */
   readonly leases?: readonly RecordView[];
+  /** The items get no values. */
+  readonly isHeadOnly?: boolean;
 }
 
 export function* itemsAmong(
-  { state, database, records, leases }: Database,
+  { state, database, records, leases, isHeadOnly = false }: Database,
   time: number,
   wants: KeyFilter,
   level = SINCE.leanCollections - 1,
 ): Generator<Item> {
   const opened = opener(state, time);
+  const valueIn = (it: RecordView) =>
+    it.isTyped ? opened(it) : it.bytes.subarray(it.valueAt, it.valueAt + it.valueBytes);
   const isLeased = leasedAmong(state, leases ?? records());
   for (const record of records()) {
     const deadline = state.leaseClock.deadlineOf(record);
     const keyEnd = record.keyAt + record.keyBytes;
     if (hasPassed(deadline, time) || !wants(database, record.bytes, record.keyAt, keyEnd)) continue;
-    if (record.isCold) state.slab.cold.borrow(record);
-    const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record;
+    if (record.isCold && !isHeadOnly) state.slab.cold.borrow(record);
+    const { bytes, keyAt, keyBytes } = record;
     yield {
       database,
       key: bytes.subarray(keyAt, keyAt + keyBytes),
-      value: record.isTyped ? opened(record) : bytes.subarray(valueAt, valueAt + valueBytes),
+      value: isHeadOnly ? NO_VALUE : valueIn(record),
       expiresAt: expiryOf(state, record),
       endsAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
       bytes: logicalBytesOf(record, level),

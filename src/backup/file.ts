@@ -44,9 +44,10 @@ const crcOf = (header: Uint8Array, payload: Uint8Array): number =>
   crc32(payload, crc32(header.subarray(0, 4)));
 
 /** Yields the results in order. A failure of `items` comes after the results of the items before it. */
-async function* mapAhead<Item, Result>(
-  items: AsyncIterable<Item>,
+export async function* mapAhead<Item, Result>(
+  items: AsyncIterable<Item> | Iterable<Item>,
   start: (item: Item) => Promise<Result>,
+  ahead = CHUNKS_AHEAD,
 ): AsyncGenerator<Result> {
   const running: Promise<Result>[] = [];
   try {
@@ -54,7 +55,7 @@ async function* mapAhead<Item, Result>(
       running.push(start(item));
       // The failure is thrown when its result is due.
       running.at(-1)!.catch(() => null);
-      if (running.length <= CHUNKS_AHEAD) continue;
+      if (running.length <= ahead) continue;
       yield await running[0]!;
       running.shift();
     }

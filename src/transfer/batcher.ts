@@ -28,7 +28,6 @@ const BATCHES_AT_ONCE = 4;
 const USUAL_LIMITS = { commands: 1000, words: Infinity, bytes: 256 * 1024 };
 /** A batch is full at this much work (core/budget), if its writer can tell the work of its units. */
 export const BATCH_WORK_MAX = 2 ** 27;
-const EXPECTED_BYTES_MAX = 2 * 1024 * 1024;
 /** Where an encoded command has its number of words. */
 const WORDS_AT = 4;
 
@@ -71,10 +70,8 @@ class Batch {
   /** Whether the batch's first unit must wait for the batches before it. */
   waits = false;
 
-  /** `bytesExpected` saves growing the buffer. */
-  constructor(first: number, bytesExpected = 0) {
+  constructor(first: number) {
     this.first = first;
-    if (bytesExpected > this.list.bytes.length) this.list.bytes = new Uint8Array(bytesExpected);
   }
 
   endUnit(): void {
@@ -120,11 +117,9 @@ export class Batcher {
   }
 
   /** Adds a command to the open unit. Nothing may be awaited until `endUnit`. */
-  add(command: Arguments | Words, database: number): void {
-    const { list } = this.#batch;
-    if (command instanceof Arguments) list.add(command, 0, database, false);
-    else list.addWords(command, database, false);
-    this.#batch.words += command instanceof Arguments ? command.count : command.length;
+  add(args: Arguments, database: number): void {
+    this.#batch.list.add(args, 0, database, false);
+    this.#batch.words += args.count;
   }
 
   /** Ends the open unit, and joins the next one to it. Nothing may be awaited until `endUnit`. */
@@ -144,7 +139,7 @@ export class Batcher {
   /** Adds a unit of one command. With `isSequel`, it runs only after the unit before it. */
   write(words: Words, database: number, isSequel: boolean): void {
     this.#batch.waits ||= isSequel && this.#batch.units === 0;
-    this.add(words, database);
+    this.add(argumentsOf(words), database);
     this.endUnit();
   }
 
@@ -178,10 +173,7 @@ export class Batcher {
     const { batchesAtOnce = BATCHES_AT_ONCE } = this.#sender;
     if (this.#inFlight >= (this.isFull && !batch.waits ? batchesAtOnce : 1)) return;
     const units = { from: batch.first, to: batch.first + batch.units };
-    this.#batch = new Batch(
-      units.to,
-      Math.ceil(1.125 * Math.min(batch.list.used, EXPECTED_BYTES_MAX)),
-    );
+    this.#batch = new Batch(units.to);
     this.#inFlight++;
     this.#latest = this.#send(batch, units, earlier)
       .catch((error) => {
@@ -218,7 +210,8 @@ export class Batcher {
   #payloadOf({ list, bytesAt, commandsAt, first }: Batch, units: Units): Uint8Array {
     const [sender, from, to] = [this.#sender, units.from - first, units.to - first];
     const payload = new CommandList();
-    for (const head of sender.head(units)) payload.addWords(head, sender.database ?? 0, false);
+    for (const head of sender.head(units))
+      payload.add(argumentsOf(head), 0, sender.database ?? 0, false);
     const commands = commandsAt[to]! - commandsAt[from]!;
     if (sender.joinsWords) {
       assert(

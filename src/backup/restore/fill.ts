@@ -2,7 +2,7 @@
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { assert } from '../../base/assert.ts';
 import type { Collection } from '../../core/commands/collection.ts';
-import type { Lane, LaneKey, Write } from '../../core/features/holding.ts';
+import type { Lane, LaneKey } from '../../core/features/holding.ts';
 import { grantOf } from '../../core/features/leases/public.ts';
 import type { Question } from '../../core/features/talk.ts';
 import type { RespReply } from '../../core/protocol/resp/client.ts';
@@ -13,11 +13,20 @@ import { type Item, wordsToBlock } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { fitsRequest } from '../large-pairs.ts';
 import { partsOf } from './parts.ts';
-import { GatheredStrings, MSET_MAX } from './strings.ts';
 import { type GroupStatus, ringIn, type Target, type Words } from './target.ts';
 
 /** For each group, because a restore often fills only one at a time. */
 const BATCHES_AT_ONCE = 6;
+
+/** An MSET is sent once it has this many words or bytes. A larger value gets a SET of its own. */
+const MSET_MAX = { words: 1000, bytes: 64 * 1024 };
+
+/** Strings without an expiry that wait for one MSET, which costs both sides far less than a SET for each. */
+interface Strings {
+  words: Words[number][];
+  bytes: number;
+  database: number;
+}
 
 /** What a group of the target should hold. */
 interface Expected {
@@ -35,7 +44,7 @@ export class Filler {
   /** By group. */
   readonly #batchers: Batcher[];
   readonly #expected: Expected[];
-  readonly #strings = new GatheredStrings();
+  readonly #strings: Strings[];
   readonly #lanes = new Map<Lane, Batcher>();
 
   /** `onIncomplete` hears of each key of which an element is left out. */
@@ -53,6 +62,7 @@ export class Filler {
       this.#newBatcher({ group, head: null }),
     );
     this.#expected = this.#batchers.map(() => ({ lasting: 0, unsure: 0, expiresAt: [] }));
+    this.#strings = this.#batchers.map(() => ({ words: ['MSET'], bytes: 0, database: 0 }));
   }
 
   /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */
@@ -64,15 +74,22 @@ export class Filler {
     }
     const batcher = this.#batchers[group]!;
     if (item.expiresAt === null && item.value.length < MSET_MAX.bytes) {
-      const complete = this.#strings.add(group, database, key, item.value);
-      if (complete !== null) this.#writeStrings(complete);
+      const strings = this.#strings[group]!;
+      const isFull = strings.words.length > MSET_MAX.words || strings.bytes > MSET_MAX.bytes;
+      if (isFull || strings.database !== database) this.#writeStrings(group);
+      strings.words.push(key, item.value);
+      strings.bytes += key.length + item.value.length;
+      strings.database = database;
     } else for (const words of commandsOf(item)) batcher.write(words, database, false);
     this.#expect(group, item);
     return batcher.isFull ? batcher.room() : null;
   }
 
-  #writeStrings([group, database, words]: Write): void {
-    this.#batchers[group]!.write(words, database, false);
+  #writeStrings(group: number): void {
+    const strings = this.#strings[group]!;
+    if (strings.words.length > 1)
+      this.#batchers[group]!.write(strings.words, strings.database, false);
+    [strings.words, strings.bytes] = [['MSET'], 0];
   }
 
   *#fittingCommands(group: number, item: Item): Generator<Words> {
@@ -142,7 +159,7 @@ export class Filler {
   }
 
   async flush(): Promise<void> {
-    for (const write of this.#strings.takeAll()) this.#writeStrings(write);
+    for (const group of this.#strings.keys()) this.#writeStrings(group);
     await Promise.all([...this.#batchers, ...this.#lanes.values()].map((it) => it.drain()));
   }
 

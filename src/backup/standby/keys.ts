@@ -10,12 +10,7 @@ import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import { isLoss, isLost, valueText } from '../../core/engine/cold/damage.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordAt } from '../../core/engine/stored-records.ts';
-import {
-  HEAD_ONLY,
-  isLease,
-  NO_DEADLINE,
-  type RecordView,
-} from '../../core/engine/table/record.ts';
+import { HEAD_ONLY, isLease, type RecordView } from '../../core/engine/table/record.ts';
 import { POSITION_BYTES_MAX } from '../../core/features/follow/public.ts';
 import type { Gap } from '../../core/features/gap.ts';
 import type { Write } from '../../core/features/holding.ts';
@@ -28,17 +23,10 @@ import { expiryOf, opener } from '../contents.ts';
 import { fitsRequest, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { commandsOf } from '../restore/fill.ts';
-import { GatheredStrings, MSET_MAX } from '../restore/strings.ts';
 import { editsOf, type Image, imageOf } from './edits.ts';
 
 const keyOf = ({ bytes, keyAt, keyBytes }: RecordView): Uint8Array =>
   bytes.subarray(keyAt, keyAt + keyBytes);
-
-const fitsMset = (record: RecordView): boolean =>
-  !record.isTyped &&
-  record.deadline === NO_DEADLINE &&
-  record.valueBytes < MSET_MAX.bytes &&
-  !isLost(record);
 
 /** Yields the commands for a key. If they meet a lost value, it removes what they have written, and returns false. */
 function* untilLoss(key: Uint8Array, commands: Iterable<Words>): Generator<Words, boolean> {
@@ -114,18 +102,11 @@ export class MirroredKeys {
   /** Yields the writes that create these records in a target that has none of them. */
   *copy(records: Iterable<RecordView>): Generator<Write> {
     const leases: Uint8Array[] = [];
-    const strings = new GatheredStrings();
     for (const record of records) {
       const key = keyOf(record);
       if (isLease(record)) leases.push(key);
-      else if (fitsMset(record) && !isTooLong(key)) {
-        const { bytes, valueAt, valueBytes } = this.#withValue(record);
-        const value = bytes.subarray(valueAt, valueAt + valueBytes);
-        const complete = strings.add(this.#groupOf(key), this.#database, key, value);
-        if (complete !== null) yield complete;
-      } else yield* this.#to(key, this.#commandsOf(key, record, true));
+      else yield* this.#to(key, this.#commandsOf(key, record, true));
     }
-    yield* strings.takeAll();
     for (const key of leases) yield* this.#grant(key);
   }
 

@@ -10,7 +10,7 @@
 import { concatBytes, getU32BE, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
-import { type Arguments, latin1Bytes } from './arguments.ts';
+import { Arguments, latin1Bytes } from './arguments.ts';
 
 export const LIST_HEAD_BYTES = 12;
 /** SUBSCRIBERS always holds. Its key has counts for the request's scripts (subscriber-counts.ts). */
@@ -122,26 +122,6 @@ export class CommandList {
     this.flags |= flags;
   }
 
-  /** Like `add`, for words that are not parsed from a request. A string has one character for each byte. */
-  addWords(
-    words: readonly (string | Uint8Array | number | bigint)[],
-    database: number,
-    isResp3: boolean,
-  ): void {
-    this.#lastCommandAt = this.#reserve(COMMAND_BYTES);
-    putU32BE(this.bytes, this.#lastCommandAt, headOf(database, isResp3));
-    putU32BE(this.bytes, this.#lastCommandAt + 4, words.length);
-    for (const word of words) {
-      const part = word instanceof Uint8Array ? word : `${word}`;
-      const at = this.#reserve(4 + part.length) + 4;
-      const { bytes } = this;
-      putU32BE(bytes, at - 4, part.length);
-      if (typeof part !== 'string') bytes.set(part, at);
-      else for (let n = 0; n < part.length; n++) bytes[at + n] = part.charCodeAt(n);
-    }
-    this.commands++;
-  }
-
   /** Adds the commands of `other`, which has no conditions. */
   append(other: CommandList): void {
     const size = other.used - LIST_HEAD_BYTES;
@@ -229,8 +209,10 @@ export function encodeCommandList(
 ): Uint8Array {
   const list = new CommandList();
   for (const condition of conditions) list.addCondition(condition);
-  for (const { words, database = 0, protocol = 3 } of commands)
-    list.addWords(words, database, protocol === 3);
+  for (const { words, database = 0, protocol = 3 } of commands) {
+    const parts = words.map((word) => (typeof word === 'string' ? latin1Bytes(word) : word));
+    list.add(Arguments.of(parts), 0, database, protocol === 3);
+  }
   list.finish(latin1Bytes(rights));
   return list.bytes.slice(0, list.used);
 }

@@ -7,7 +7,7 @@ import type { Sessions } from './sessions/sessions.ts';
 import { UNPINNED_BYTES } from './table/pinned.ts';
 import type { Table } from './table/table.ts';
 
-interface Tables {
+export interface Tables {
   readonly tables: readonly Table[];
 }
 

@@ -21,6 +21,7 @@ import {
 } from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { argumentsOf } from '../batcher.ts';
 import { Overtaken, unlessRefused } from '../failure.ts';
 import { countsOf, totalOf } from '../safety/counts.ts';
 import { guardDeletion, type Replacement } from '../safety/guard.ts';
@@ -92,11 +93,11 @@ export class CommandSink {
     for (const writer of this.#writers) {
       writer.forgetMarks();
       this.#open.push(writer);
-      if (needsFlush) this.add(writer.group, ['FLUSHALL'], 0);
-      if (hasLibraries) this.add(writer.group, ['FUNCTION', 'FLUSH'], 0);
+      if (needsFlush) this.add(writer.group, argumentsOf(['FLUSHALL']), 0);
+      if (hasLibraries) this.add(writer.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
     }
-    for (const [group, , words] of ofPops) this.add(group, words, 0);
-    this.add(0, ['FOLLOW', 'USERS', ''], 0);
+    for (const [group, , words] of ofPops) this.add(group, argumentsOf(words), 0);
+    this.add(0, argumentsOf(['FOLLOW', 'USERS', '']), 0);
     this.endUnit();
     await this.drain();
   }
@@ -174,13 +175,13 @@ export class CommandSink {
     return offset <= (this.#writers[group]!.markOf(source)?.offset ?? -1);
   }
 
-  add(group: number, command: Arguments | Words, database: number): void {
+  add(group: number, args: Arguments, database: number): void {
     const writer = this.#writers[group]!;
     if (!this.#open.includes(writer)) {
       if (this.#mark !== null && this.has(group, this.#mark)) return;
       this.#open.push(writer);
     } else writer.seam(this.#partial);
-    writer.batcher.add(command, database);
+    writer.batcher.add(args, database);
   }
 
   /**
@@ -199,7 +200,7 @@ export class CommandSink {
   /** Adds one command of a snapshot. */
   write(group: number, words: Words, database: number): void {
     this.beginUnit(null);
-    this.add(group, words, database);
+    this.add(group, argumentsOf(words), database);
     this.endUnit();
   }
 

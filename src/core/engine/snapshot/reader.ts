@@ -160,7 +160,7 @@ export class SnapshotReader {
         const hash = hashOfTable(database, head.settings);
         const table = new Table(this.#options.slab, hash, this.#options.leaseClock, database);
         table.setLevel(head.settings.featureLevel);
-        if (this.#keeps(table)) table.reserve(keys);
+        if (this.#options.isCheckOnly !== true) table.reserve(keys);
         this.tables.push(table);
       }
       this.sessions.useCount = head.useCount;
@@ -212,12 +212,8 @@ export class SnapshotReader {
     return true;
   }
 
-  #keeps({ database }: Table): boolean {
-    return this.#options.isCheckOnly !== true || database === CATALOG;
-  }
-
   #store(table: Table, address: number): void {
-    if (this.#keeps(table)) table.store(address);
+    if (this.#options.isCheckOnly !== true || table.database === CATALOG) table.store(address);
     else table.tally(address);
   }
 

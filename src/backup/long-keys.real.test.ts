@@ -80,7 +80,7 @@ test('an export goes on past a lease whose name is above the limit', async () =>
   await node.run(['EVAL', grant, 0, LONG], 'SET kept 1');
   const nodes = node.hostPort;
   const file = join(node.directory, 'keys.jsonl');
-  const { text } = await runCaptured([exporting], ['export', file, '--nodes', nodes]);
+  const { text } = await runCaptured([exporting], ['export', file, '--db=0', '--nodes', nodes]);
   expect(text).toMatch(/exported 1 key\n.*Missing or changed: keys \(1\)/);
 });
 

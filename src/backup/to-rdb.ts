@@ -1,139 +1,74 @@
-/**
- * Writes a cluster's keys as an RDB file that Redis 7.2 and Valkey load, or as one for Redis 8.8.
- *
- * It reads a snapshot of each group, as a backup does, and keeps one at a time in a scratch file.
- */
+/** Writes the keys of snapshots as an RDB file that Redis 7.2 and Valkey load, or as one for Redis 8.8. */
 
-import type { FileHandle } from 'node:fs/promises';
 import { parseDouble } from '../base/double.ts';
-import { Glob } from '../base/glob.ts';
 import { dataTypeNamed } from '../core/apply/data-types.ts';
 import { DATA_TYPES, HOLDINGS } from '../core/apply/features.ts';
 import type { Job } from '../core/budget/job.ts';
 import { type Collection, spanOf } from '../core/commands/collection.ts';
 import type { DataType } from '../core/features/data-type.ts';
 import { hasRedis8State, storedValueOf } from '../core/features/dump/public.ts';
-import { type Incompleteness, incompletenessIn } from '../core/features/follow/public.ts';
 import type { SourcePart } from '../core/features/gap.ts';
-import type { Addition, Holding, RdbTarget } from '../core/features/holding.ts';
+import type { Addition, RdbTarget } from '../core/features/holding.ts';
 import { FileWriter } from '../core/rdb/file.ts';
 import { VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
 import type { Counted, Value } from '../core/rdb/writer.ts';
-import { CATALOG_GROUP } from '../core/types.ts';
 import { printable } from '../terminal/quoting.ts';
-import { Additions } from '../transfer/additions.ts';
-import { leasedGap } from '../transfer/files/leases.ts';
-import type { Write } from '../transfer/files/output-file.ts';
-import { hasEveryName, type Selection } from '../transfer/files/scopes.ts';
-import { apartText, PATHS } from '../transfer/paths.ts';
+import type { Account } from '../transfer/account.ts';
 import { Pauses } from '../transfer/rdb/pauses.ts';
 import { voiceOf } from '../transfer/talk.ts';
-import { CatalogScan } from './catalog-scan.ts';
-import type { Item, KeyFilter } from './contents.ts';
-import { patiently, type Taking } from './full.ts';
-import { demandComplete, standbyTextOf } from './incomplete.ts';
-import { SpooledSnapshot } from './spooled-snapshot.ts';
+import type { ExportedKey, ExportFormat } from './export.ts';
+import type { SpooledSnapshot } from './spooled-snapshot.ts';
 
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
 
-export interface RdbWish extends Selection {
+export interface RdbWish {
   readonly isForRedis8: boolean;
   readonly hasLibraries: boolean;
 }
 
-export class RdbExport {
+export class RdbFormat implements ExportFormat {
   exported = 0;
-  incomplete: Incompleteness | null = null;
-  readonly #taking: Taking;
-  readonly #wants: KeyFilter;
+  readonly pauses = new Pauses();
+  readonly #account: Account;
   readonly #wish: RdbWish;
-  readonly #pauses = new Pauses();
   /** The types of features that the file has so far. */
   readonly #types = new Set<DataType>();
   #chunks: Uint8Array[] = [];
   readonly #file: FileWriter;
 
-  constructor(taking: Taking, wish: RdbWish) {
-    const glob = new Glob(wish.pattern);
-    this.#taking = taking;
-    this.#wants = (db, ...key) => (wish.db ?? db) === db && glob.matches(...key);
+  constructor(wish: RdbWish, account: Account) {
+    this.#account = account;
     this.#wish = wish;
-    const output = new RdbOutput(this.#pauses, (source, at, count) => {
+    const output = new RdbOutput(this.pauses, (source, at, count) => {
       this.#chunks.push(new Uint8Array(source.subarray(at, at + count)));
     });
     this.#file = new FileWriter(output, wish.isForRedis8 ? VERSION.REDIS : VERSION.COMMON);
   }
 
-  async run(write: Write, scratch: FileHandle): Promise<void> {
-    const { source, account } = this.#taking;
-    for (let group = 0; group < source.groups; group++) {
-      const lost = { wants: this.#wants, isLeftOut: true };
-      const job = await patiently(
-        { ...this.#taking, isOnlyRedis: true, lost },
-        async (snapshotOf) => {
-          const { pieces, time } = await snapshotOf(group);
-          const catalog = new CatalogScan();
-          const snapshot = await SpooledSnapshot.of(catalog.watch(pieces, group), group, scratch);
-          const found = incompletenessIn(catalog, 'redis');
-          demandComplete(found, this.#taking.allowsIncomplete);
-          this.incomplete ??= found;
-          const standby = group === CATALOG_GROUP ? standbyTextOf(catalog, 'redis') : null;
-          if (standby !== null) account.progress.say(`note: ${standby}`);
-          return this.#writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
-        },
-      );
-      while (this.#pauses.advance(job).done !== true) {
-        await this.#flush(write);
-        account.progress.show(`exported ${this.exported} keys`, 0, 0);
-      }
-    }
-    if (hasEveryName(this.#wish)) account.progress.say(apartText(PATHS.rdb));
-    this.#file.end();
-    await this.#flush(write);
-  }
-
-  *#writeGroup(snapshot: SpooledSnapshot, time: number): Job {
-    const holdings = hasEveryName(this.#wish) ? HOLDINGS : [];
+  *holdings(snapshot: SpooledSnapshot, database: number | null): Job {
+    const voice = voiceOf(this.#account);
     // Missing keys are the graver loss, so they are listed before missing declarations.
-    for (const it of holdings.toReversed()) it.rdb?.listMissing?.(snapshot, this.#targetOf(it));
-    for (const it of this.#wish.hasLibraries ? holdings : [])
-      yield* it.rdb?.write?.(snapshot, this.#targetOf(it)) ?? [];
-    yield* this.#writeKeys(snapshot, time);
-  }
-
-  #targetOf(holding: Holding): RdbTarget {
-    return {
-      ...voiceOf(this.#taking.account),
-      database: this.#wish.db,
-      list: (...cells) => this.#miss(holding, cells),
-      library: (source) => this.#file.library(source),
-    };
-  }
-
-  *#writeKeys(snapshot: SpooledSnapshot, time: number): Job {
-    const additions = new Additions(
-      HOLDINGS.flatMap(({ rdb }) => rdb?.additions?.(snapshot) ?? []),
-    );
-    for (const item of snapshot.items(time, this.#wants)) {
-      const { database, key, value } = item;
-      const type = value instanceof Uint8Array ? 'string' : value.type.name;
-      const added = additions.take(database, key, type);
-      if (item.isLeased) this.#taking.account.miss(leasedGap(key, database, type));
-      else yield* this.#writeKey(item, added);
-    }
-    for (const added of additions.restAt(time - snapshot.head.clockOffset)) {
-      const { database, key: name, expiresAt: expiresAtMs } = added;
-      if (!this.#wants(database, name, 0, name.length)) continue;
-      yield* this.#file.key({ database, name, expiresAtMs }, valueWith(added, null));
-      this.exported++;
+    for (const it of HOLDINGS.toReversed())
+      for (const cells of it.rdb?.missing?.(snapshot, database, voice) ?? []) this.#miss(it, cells);
+    for (const it of this.#wish.hasLibraries ? HOLDINGS : []) {
+      const target: RdbTarget = {
+        list: (...cells) => this.#miss(it, cells),
+        library: (source) => this.#file.library(source),
+      };
+      yield* it.rdb?.write?.(snapshot, target) ?? [];
     }
   }
 
-  *#writeKey(item: Item, added: Addition | null): Job {
+  *key(item: ExportedKey, added: Addition | null): Job {
     const { database, key: name, expiresAt: expiresAtMs, value: stored } = item;
+    if (stored === null) {
+      yield* this.#file.key({ database, name, expiresAtMs }, valueWith(added!, null));
+      this.exported++;
+      return;
+    }
     const hasState =
-      !(stored instanceof Uint8Array) && (yield* hasRedis8State(stored, this.#pauses));
+      !(stored instanceof Uint8Array) && (yield* hasRedis8State(stored, this.pauses));
     const state = !hasState ? 'none' : this.#wish.isForRedis8 ? 'kept' : 'dropped';
     if (state === 'dropped') this.#list(database, printable(name), 'stream', NEEDS_REDIS_8);
     let value: Value =
@@ -154,10 +89,9 @@ export class RdbExport {
   }
 
   /** Whether Redis has the type. If not, the key is listed as left out. */
-  #takes(type: DataType, { database, key }: Item): boolean {
+  #takes(type: DataType, { database, key }: ExportedKey): boolean {
     if (type.form === 'whole' && type.inRedis !== undefined) {
-      if (!this.#types.has(type))
-        this.#taking.account.progress.say(`note: ${type.inRedis.exportNote}`);
+      if (!this.#types.has(type)) this.#account.progress.say(`note: ${type.inRedis.exportNote}`);
       this.#types.add(type);
       return true;
     }
@@ -177,14 +111,15 @@ export class RdbExport {
   }
 
   #miss(part: SourcePart, cells: readonly string[]): void {
-    this.#taking.account.progress.print(cells.join('\t'));
-    this.#taking.account.miss({ part, text: null });
+    this.#account.progress.print(cells.join('\t'));
+    this.#account.miss({ part, text: null });
   }
 
-  #flush(write: Write): Promise<void> {
+  take(isLast: boolean): Uint8Array {
+    if (isLast) this.#file.end();
     const bytes = Buffer.concat(this.#chunks);
     this.#chunks = [];
-    return write(bytes);
+    return bytes;
   }
 }
 

@@ -1,12 +1,16 @@
 /** `kv export`: writes the keys of a running cluster as JSON lines, as CSV or as an RDB file. */
 
-import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { runAction } from '../backup/failure.ts';
+import { ApexClient } from '../../clients/js/apex_kv.mjs';
+import { exportSnapshots } from '../backup/export.ts';
+import { BackupError, runAction } from '../backup/failure.ts';
 import { causeText, demandComplete } from '../backup/incomplete.ts';
 import { Source } from '../backup/source.ts';
-import { RdbExport } from '../backup/to-rdb.ts';
+import { RdbFormat } from '../backup/to-rdb.ts';
+import { textFormat } from '../backup/to-text.ts';
+import { type Access, clientOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
+import { routesOf } from '../client/endpoints.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import type { Incompleteness } from '../core/features/follow/public.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
@@ -16,7 +20,11 @@ import { demandWhole, notesOn, usage } from '../transfer/failure.ts';
 import { CsvWriter } from '../transfer/files/csv.ts';
 import { type Format, formatOfName } from '../transfer/files/from-file.ts';
 import { type Write, withOutput, withScratch } from '../transfer/files/output-file.ts';
-import { FileExport } from '../transfer/files/to-file.ts';
+import { hasEveryName, type Selection } from '../transfer/files/scopes.ts';
+import { TextOutput } from '../transfer/files/text-output.ts';
+import { type Scan, ScanExport } from '../transfer/files/to-file.ts';
+import { apartText, PATHS } from '../transfer/paths.ts';
+import { infoIn } from '../transfer/redis/survey.ts';
 import { ALLOW_FLAG, incompletenessAt } from '../transfer/safety/complete-source.ts';
 import { demandKeysInFile } from '../transfer/safety/read-back.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
@@ -62,99 +70,132 @@ export function register(program: Command): void {
       '--redis-8',
       'write RDB for Redis 8.8, which keeps the expiry of hash fields and all state of streams',
     )
-    .addOption(httpOption(', which an RDB export reads from'))
+    .addOption(httpOption(', which have the snapshots'))
     .option(ALLOW_FLAG, 'export a cluster that is being filled, or that `go-back` has emptied')
     .addOption(missingOption())
     .addOption(timeoutOption(TIMEOUT_MS));
-  withAccess(command).action((path: string, flags: ExportFlags) => {
-    const isRdb = flags.format === undefined ? /\.rdb$/i.test(path) : flags.format === 'rdb';
-    return runAction((account) => {
-      account.allow(flags.allowMissing);
-      return isRdb ? exportRdb(path, command, account) : exportTo(path, flags, account);
-    });
-  });
-}
-
-const patternOf = ({ match, prefix = '' }: ExportFlags): Buffer =>
-  Buffer.from(match ?? `${escapePattern(prefix)}*`);
-
-/** A file with gaps gets a name that is free, but never replaces another file. */
-const checkOf =
-  (path: string, format: Format | 'rdb', copy: { exported: number }, account: Account) =>
-  async (file: FileHandle, isReplacing: boolean): Promise<void> => {
-    if (isReplacing) demandWhole(account, `${path} stays as it was.`);
-    await demandKeysInFile(file, { format, keys: copy.exported }, account);
-  };
-
-function report(keys: number, state: Incompleteness | null, progress: Progress): void {
-  if (state !== null) progress.say(`note: the export is incomplete, because ${causeText(state)}`);
-  progress.say(`exported ${countText(keys, 'key')}`);
-}
-
-async function exportRdb(path: string, command: Command, account: Account): Promise<void> {
-  const flags = command.opts<ExportFlags>();
-  if (flags.delimiter !== undefined) throw usage('--delimiter needs --format csv.');
-  if (path === '-') throw usage('an RDB file needs a name, because stdout lists what it lacks.');
-  const selection = { db: flags.db ?? null, pattern: patternOf(flags) };
-  const source = await Source.open(
-    nodesIn(command),
-    await accessOf(flags),
-    'backup',
-    flags.timeout,
+  withAccess(command).action((path: string) =>
+    runAction((account) => exportTo(path, command, account)),
   );
-  const copy = new RdbExport(
-    {
+}
+
+async function exportTo(path: string, command: Command, account: Account): Promise<void> {
+  const flags = command.opts<ExportFlags>();
+  const { progress } = account;
+  account.allow(flags.allowMissing);
+  const format = formatOf(path, flags);
+  const pattern = Buffer.from(flags.match ?? `${escapePattern(flags.prefix ?? '')}*`);
+  const selection = { db: flags.db ?? null, pattern };
+  const isWhole = selection.db === null && hasEveryName(selection);
+  if (format !== 'rdb' && flags.http !== undefined && !isWhole)
+    throw usage('an export of some keys as text scans them, so it takes --nodes and no --http.');
+  const access = await accessOf(flags);
+  let source: Source | null = null;
+  if (format === 'rdb' || flags.http !== undefined)
+    source = await Source.open(nodesIn(command), access, 'backup', flags.timeout);
+  else if (isWhole) source = await findSource(flags, access, progress);
+  const wish = { isForRedis8: flags.redis8 === true, hasLibraries: flags.match === undefined };
+  const delimiter = DELIMITERS[flags.delimiter ?? (/\.tsv$/i.test(path) ? 'tab' : 'comma')];
+  const csv = format === 'csv' ? new CsvWriter(delimiter, path !== '-', notesOn(progress)) : null;
+  const output = format === 'rdb' ? new RdbFormat(wish, account) : new TextOutput(csv, account);
+  let incomplete = null as Incompleteness | null;
+  const fill = async (toFile: Write): Promise<void> => {
+    const write: Write = async (bytes) => {
+      if (path === '-' && process.stdout.isTTY) progress.erase();
+      if (bytes.length > 0) await toFile(bytes);
+      progress.show(`exported ${countText(output.exported, 'key')}`, 0, 0);
+    };
+    if (source === null) {
+      incomplete = await scan(
+        { flags, access, selection, output: output as TextOutput, write },
+        account,
+      );
+      return;
+    }
+    const taking = {
       source,
       account,
       patienceMs: flags.timeout,
       allowsIncomplete: flags.allowIncomplete === true,
-    },
-    { ...selection, isForRedis8: flags.redis8 === true, hasLibraries: flags.match === undefined },
-  );
-  await withOutput(
-    path,
-    (write) => withScratch(path, (scratch) => copy.run(write, scratch)),
-    checkOf(path, 'rdb', copy, account),
-  );
-  report(copy.exported, copy.incomplete, account.progress);
+    };
+    const job = {
+      taking,
+      selection,
+      format: output instanceof TextOutput ? textFormat(output, account) : output,
+    };
+    incomplete = await withScratch(path, (scratch) => exportSnapshots(job, write, scratch));
+  };
+  // A file with gaps gets a name that is free, but never replaces another file.
+  await withOutput(path, fill, async (file, isReplacing) => {
+    if (isReplacing) demandWhole(account, `${path} stays as it was.`);
+    await demandKeysInFile(file, { format, keys: output.exported }, account);
+  });
+  if (isWhole) progress.say(apartText(output instanceof TextOutput ? output.path : PATHS.rdb));
+  if (format === 'rdb' && isWhole && !wish.hasLibraries)
+    progress.say('note: --match leaves out functions too');
+  if (incomplete !== null)
+    progress.say(`note: the export is incomplete, because ${causeText(incomplete)}`);
+  progress.say(`exported ${countText(output.exported, 'key')}`);
 }
 
-async function exportTo(path: string, flags: ExportFlags, account: Account): Promise<void> {
-  const csv = csvWriterOf(path, flags, account.progress);
-  if (flags.http !== undefined) throw usage('--http is only for an RDB file.');
-  if (flags.redis8) throw usage('--redis-8 is only for an RDB file.');
-  const pattern = patternOf(flags);
-  const connection = new ClusterConnection(flags.nodes, flags.timeout, await accessOf(flags));
-  const copy = new FileExport(connection, csv, account);
-  let incomplete: Incompleteness | null = null;
-  const judge = async (): Promise<void> => {
-    incomplete ??= await incompletenessAt(connection);
-    demandComplete(incomplete, flags.allowIncomplete === true);
+/**
+ * Returns null if this user gets no snapshot here. Behind a port that is mapped to another number, the
+ * node's HTTP port may belong to another cluster, so it is not tried.
+ */
+async function findSource({ nodes, timeout }: ExportFlags, access: Access, progress: Progress) {
+  const connection = new ClusterConnection(nodes, timeout, access);
+  const [reply] = await connection
+    .open('--nodes')
+    .then(() => connection.send([['INFO', 'server']]))
+    .finally(() => connection.close());
+  const info = infoIn(reply!);
+  const port = Number(info.get('apex_http_port'));
+  const node = nodes.find((it) => `${it.port}` === info.get('tcp_port') && port > 0);
+  let cause = 'name the HTTP ports with --http';
+  try {
+    if (node !== undefined)
+      return await Source.open([{ ...node, port }], access, 'backup', timeout);
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    cause = error.code;
+  }
+  progress.say(`note: without a snapshot (${cause}), a scan reads each key at another moment`);
+  return null;
+}
+
+interface ScanJob extends Pick<Scan, 'output' | 'write'> {
+  readonly flags: ExportFlags;
+  readonly access: Access;
+  readonly selection: Selection;
+}
+
+/** Returns why the cluster is incomplete, if a flag allows that. */
+async function scan({ flags, access, selection, ...file }: ScanJob, account: Account) {
+  const connection = new ClusterConnection(flags.nodes, flags.timeout, access);
+  const routes = await routesOf(flags.nodes, access);
+  const client = new ApexClient(routes.addresses, {
+    ...clientOptionsOf(routes.access),
+    timeoutMs: flags.timeout,
+  });
+  const judge = async () => {
+    const state = await incompletenessAt(connection);
+    demandComplete(state, flags.allowIncomplete === true);
+    return state;
   };
-  const fill = async (output: Write): Promise<void> => {
-    const write: Write = (text) => {
-      if (path === '-' && process.stdout.isTTY) account.progress.erase();
-      return output(text);
-    };
-    // Excel reads a file as UTF-8 only if it has a byte-order mark.
-    if (csv !== null) await write(`${path === '-' ? '' : '\ufeff'}${csv.header}`);
-    await copy.run({ db: flags.db ?? null, pattern }, write);
-    // An importer may have emptied the cluster during the scan.
-    await judge();
-  };
-  const check = checkOf(path, csv === null ? 'jsonl' : 'csv', copy, account);
   try {
     await connection.open('--nodes');
-    await judge();
-    await withOutput(path, fill, check);
+    const before = await judge();
+    await new ScanExport({ connection, client, ...file }, account).run(selection);
+    // An importer may have emptied the cluster during the scan.
+    return before ?? (await judge());
   } finally {
     connection.close();
+    await client.close();
   }
-  report(copy.exported, incomplete, account.progress);
 }
 
-/** Null: JSON lines. */
-function csvWriterOf(path: string, flags: ExportFlags, progress: Progress): CsvWriter | null {
+/** Throws if the name or a flag does not fit the format. */
+function formatOf(path: string, flags: ExportFlags): Format | 'rdb' {
   if (/^[^/]+:\d+$/.test(path)) {
     throw usage(
       `${path} looks like an address. Name the cluster with --nodes, or the file as ./${path}.`,
@@ -163,10 +204,11 @@ function csvWriterOf(path: string, flags: ExportFlags, progress: Progress): CsvW
   if (flags.format === undefined && /\.(xlsx?|ods|gz|zip)$/i.test(path)) {
     throw usage('an export is not packed. End the name with .jsonl, .csv or .rdb, or use a pipe.');
   }
-  if ((flags.format ?? formatOfName(path)) !== 'csv') {
-    if (flags.delimiter !== undefined) throw usage('--delimiter needs --format csv.');
-    return null;
-  }
-  const delimiter = flags.delimiter ?? (/\.tsv$/i.test(path) ? 'tab' : 'comma');
-  return new CsvWriter(DELIMITERS[delimiter], notesOn(progress));
+  const format = flags.format ?? (/\.rdb$/i.test(path) ? 'rdb' : (formatOfName(path) ?? 'jsonl'));
+  if (format !== 'csv' && flags.delimiter !== undefined)
+    throw usage('--delimiter needs --format csv.');
+  if (format !== 'rdb' && flags.redis8) throw usage('--redis-8 is only for an RDB file.');
+  if (format === 'rdb' && path === '-')
+    throw usage('an RDB file needs a name, because stdout lists what it lacks.');
+  return format;
 }

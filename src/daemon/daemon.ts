@@ -341,7 +341,7 @@ export class Daemon {
       spareMemory: () => spareMemoryBytes(config.memoryLimitBytes),
       reader: memory.keyLookup && this.#openReader(),
       entropy: new SystemEntropy(),
-      processFacts: openProcessFacts(this.#options.listeners.ports.port, this.#disk),
+      processFacts: openProcessFacts(this.#options.listeners.ports, this.#disk),
       access: this.access,
       etcdFiles: this.#etcdFiles,
       stemmers: snowball,

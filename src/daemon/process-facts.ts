@@ -5,7 +5,10 @@ import type { ProcessFacts } from '../core/protocol/resp/server.ts';
 import type { DaemonDisk } from '../runtime/disk/contract.ts';
 
 /** Each node of a process gets a run id of its own. */
-export function openProcessFacts(port: number, disk: DaemonDisk): () => ProcessFacts {
+export function openProcessFacts(
+  ports: Pick<ProcessFacts, 'port' | 'httpPort'>,
+  disk: DaemonDisk,
+): () => ProcessFacts {
   const runId = randomBytes(20).toString('hex');
   const system = `${type()} ${release()} ${machine()}`;
   const systemMemoryBytes = totalmem();
@@ -15,7 +18,8 @@ export function openProcessFacts(port: number, disk: DaemonDisk): () => ProcessF
       runId,
       id: process.pid,
       system,
-      port,
+      port: ports.port,
+      httpPort: ports.httpPort,
       residentBytes: process.memoryUsage.rss(),
       systemMemoryBytes,
       userMicros: cpu.user,

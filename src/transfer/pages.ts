@@ -23,6 +23,8 @@ export const PAGE_BYTES = 1024 * 1024;
 /** A list has no cursor, so one command reads as much of it as a server can send without a stall. */
 const LIST_PAGE = { ELEMENTS: 100_000, BYTES: 8 * 1024 * 1024 };
 
+export const IDEMPOTENT_MESSAGES = 'the messages that idempotent XADD remembers';
+
 export interface Server {
   /** Sends a pipeline. A command's error is returned as its reply, and is not thrown. */
   send(commands: Commands): Promise<RespReply[]>;
@@ -230,7 +232,7 @@ export class Pages {
     }
     const info = await this.#ask(() => ['XINFO', 'STREAM', this.#key]);
     if (Number(fieldOf(info, 'iids-tracked')) > 0)
-      this.#server.lacks?.(this.#key, 'the messages that idempotent XADD remembers');
+      this.#server.lacks?.(this.#key, IDEMPOTENT_MESSAGES);
     const head = {
       lastId: fieldOf(info, 'last-generated-id')!,
       entriesAdded: fieldOf(info, 'entries-added'),

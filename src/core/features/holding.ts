@@ -249,30 +249,29 @@ export function recordIn(group: SpooledGroup, name: Uint8Array): Uint8Array | nu
   return null;
 }
 
-export interface RdbTarget extends Voice {
-  /** The database to export, or null for all. */
-  readonly database: number | null;
-  /** Lists an item that the file lacks, or that a server cannot read, as a gap of the holding. */
+export interface RdbTarget {
+  /** Lists an item that a server cannot read, as a gap of the holding. */
   list(name: string, kind: string, reason: string): void;
   library(source: Uint8Array): Job;
 }
 
-/** An export to an RDB file. One of only some keys calls only `additions`. */
+/** An export from snapshots, to an RDB file or as text. One of only some keys calls only `additions`. */
 export interface RdbPath {
-  /** Lists the items of a holding that the file leaves out. */
-  listMissing?(group: SpooledGroup, file: RdbTarget): void;
+  /** Returns the name, the kind and the reason of each item that an RDB file leaves out of this database, or of all. */
+  missing?(group: SpooledGroup, database: number | null, voice: Voice): string[][];
   write?(group: SpooledGroup, file: RdbTarget): Job;
   additions?(group: SpooledGroup): Addition[];
 }
 
 export interface LinesTarget {
   /** Writes a line for each list of words, with that list as its only field. */
-  write(field: string, lines: readonly (readonly Uint8Array[])[]): Talk;
+  declare(field: string, lines: readonly (readonly Uint8Array[])[]): void;
 }
 
 /** An export to JSON lines. One of only some keys of database 0 calls only `additions`. */
 export interface LinesPath {
-  /** Returns false if the user may not read the holding. */
+  writeGroup?(group: SpooledGroup, file: LinesTarget): void;
+  /** For an export that scans. Returns false if the user may not read the holding. */
   write?(source: Server, file: LinesTarget): Talk<boolean>;
   /** Returns null if the user may not read them. */
   additions?(source: Server, wants: (name: KeyName) => boolean): Talk<Addition[] | null>;

@@ -37,14 +37,13 @@ const CELL_LENGTH_MAX = 32_767;
 export class CsvWriter {
   readonly #delimiter: string;
   readonly #note: Note;
+  readonly header: string;
 
-  constructor(delimiter: string, note: Note) {
+  /** Excel reads a file as UTF-8 only if it has a byte-order mark. */
+  constructor(delimiter: string, hasMark: boolean, note: Note) {
     this.#delimiter = delimiter;
     this.#note = note;
-  }
-
-  get header(): string {
-    return this.#lines([HEADER]);
+    this.header = (hasMark ? '\ufeff' : '') + this.#lines([HEADER]);
   }
 
   /** Formats records as rows. Every record must be of the type string. */

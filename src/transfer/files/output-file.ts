@@ -23,13 +23,16 @@ const isSpecial = async (path: string): Promise<boolean> =>
   (await stat(path).catch(() => null))?.isFile() === false;
 
 /** The scratch file lies beside the output if it can, because TMPDIR is often in memory. */
-export async function withScratch(path: string, use: (scratch: FileHandle) => Promise<void>) {
-  const isBeside = !(await isSpecial(path));
+export async function withScratch<Result>(
+  path: string,
+  use: (scratch: FileHandle) => Promise<Result>,
+) {
+  const isBeside = path !== '-' && !(await isSpecial(path));
   const fail = failing(`a scratch file ${isBeside ? `beside ${path}` : 'in TMPDIR'}`);
   const folder = dirname(await realpath(path).catch(() => path));
   const scratch = await openScratchFile(isBeside ? [folder] : undefined).catch(fail);
   try {
-    await use(scratch).catch((error) => {
+    return await use(scratch).catch((error) => {
       if (error.syscall === 'write') fail(error);
       throw error;
     });

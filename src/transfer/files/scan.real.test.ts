@@ -1,4 +1,6 @@
 /** An export of some keys, while clients change what it scans. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { kv } from '../../cli/testing/file-commands.ts';
@@ -17,7 +19,7 @@ function before(name: string, act: (count: number) => unknown): void {
     this: ClusterConnection,
     commands,
   ) {
-    if (commands[0]?.[0] === name) await act(++count);
+    if (commands[0]![0] === name) await act(++count);
     return send.call(this, commands);
   });
 }
@@ -25,7 +27,8 @@ function before(name: string, act: (count: number) => unknown): void {
 test.each([
   ['a flush before the first page', 1, ['FLUSHALL']],
   ['a flush', 2, ['FLUSHDB']],
-  ['a swap', 2, ['SWAPDB 0 2']],
+  ['a flush and the same keys again', 2, ['FLUSHALL', ['MSET', ...pairsOf('new')]]],
+  ['a swap with the same keys', 2, ['SWAPDB 0 1']],
 ])('%s is a gap', async (_, page, commands) => {
   const node = await LoneNode.boot();
   await node.run(['MSET', ...pairsOf('blue')]);
@@ -33,6 +36,29 @@ test.each([
   before('STRLEN', (count) => count === page && node.run(...commands));
   const { exit, said } = await kv(node, 'export a.jsonl --db 0');
   expect([exit, said]).toEqual([1, expect.stringContaining('flushed, swapped')]);
+});
+
+test('a whole export scans nothing', async () => {
+  const node = await LoneNode.boot();
+  await node.run('XADD x 1-0 f v', 'XGROUP CREATE x g 0', 'XREADGROUP GROUP g c STREAMS x >');
+  before('SCAN', () => expect.unreachable());
+  expect(await kv(node, 'export a.jsonl')).toMatchObject({ exit: 0 });
+  const line = JSON.parse(readFileSync(join(node.directory, 'a.jsonl'), 'utf8'));
+  expect(line).toMatchObject({ value: [{ id: '1-0' }], pending: [{ consumer: 'c' }] });
+});
+
+test('a large key is read again if it changes, and is a gap if it always does', async () => {
+  const node = await LoneNode.boot();
+  await node.run(['HSET', 'h', ...pairsOf('v')]);
+  let changes = 1;
+  before('HSCAN', (count) => changes-- > 0 && node.run(`HSET h k1 ${count}`));
+  expect(await kv(node, 'export a.jsonl --db 0')).toMatchObject({ exit: 0 });
+  await node.run('DEL h');
+  await kv(node, 'import a.jsonl');
+  expect(await node.run('HLEN h')).toBe(3000);
+  changes = Number.POSITIVE_INFINITY;
+  const { exit, said } = await kv(node, 'export a.jsonl --db 0');
+  expect([exit, said]).toEqual([1, expect.stringMatching(/hash h .* changed.*stays as it was/s)]);
 });
 
 test.each(['a.rdb', 'a.csv'])(

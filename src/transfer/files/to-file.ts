@@ -1,30 +1,27 @@
-/** Writes the keys of a cluster as JSON lines or as CSV. */
+/** Exports keys as JSON lines or as CSV by scans, which show each key at another moment. */
 
+import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { EXIT } from '../../base/exit.ts';
 import { Glob } from '../../base/glob.ts';
 import { AccessError } from '../../client/access.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
-import { typeName } from '../../core/apply/data-types.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import type { Holding, KeyName, LinesTarget } from '../../core/features/holding.ts';
+import type { Holding, KeyName } from '../../core/features/holding.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { ReadGrant } from '../../ports/reader.ts';
-import { countText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
 import { Additions, partsAround } from '../additions.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
 import { hasAny } from '../inventory.ts';
 import { KeyChanged, type Server } from '../pages.ts';
-import type { Part } from '../parts.ts';
-import { apartText, carriageOf, PATHS } from '../paths.ts';
+import { carriageOf } from '../paths.ts';
 import {
   type Batch,
   CHANGED,
   type Expiry,
-  type Item,
   KeyReader,
   type LargeKey,
   type Skipped,
@@ -32,173 +29,167 @@ import {
 import { databasesIn } from '../redis/survey.ts';
 import { findShortfall } from '../safety/counts.ts';
 import { reportShortfall } from '../safety/second-check.ts';
-import { converse, requesting, serverOf } from '../talk.ts';
-import type { CsvWriter } from './csv.ts';
-import { jsonLine, wordsLine } from './json-writer.ts';
-import { attachedKeys, leasedGap, nameOf } from './leases.ts';
+import { converse, serverOf } from '../talk.ts';
+import { attachedKeys, leasedGap } from './leases.ts';
 import type { Write } from './output-file.ts';
-import type { KeyRecord } from './records.ts';
 import { hasEveryName, readableOf, Scope, type Selection } from './scopes.ts';
+import { NOT_IN_FORMAT, ONLY_STRINGS, type TextOutput } from './text-output.ts';
+import { WITNESSES, Witnesses, witnessOf } from './witnesses.ts';
 
 /** A key that changes during each of so many attempts to read it is a gap. */
 const ATTEMPTS = 3;
-/** A flush removes the latest keys of a scan. Clients may well remove fewer than MIN at once. */
-const WITNESSES = { MIN: 8, MAX: 32 };
+/** A scan reads a database of up to so many keys at once. */
+const SMALL_KEYS_MAX = 1000;
 
-export class FileExport {
-  exported = 0;
+export interface Scan {
+  readonly connection: ClusterConnection;
+  /** It reads revisions, which Redis' protocol does not tell. */
+  readonly client: ApexClient;
+  readonly output: TextOutput;
+  readonly write: Write;
+}
+
+export class ScanExport {
   /** The number of keys that were read and left out. */
   #skipped = 0;
   /** Whether the latest read has met a lost value. */
   #isLost = false;
-  readonly #connection: ClusterConnection;
+  readonly #scan: Scan;
   readonly #account: Account;
-  /** The writer of CSV, or null if the format is JSON lines. */
-  readonly #csv: CsvWriter | null;
   readonly #server: Server;
   readonly #reader: KeyReader;
-  /** The number of keys to export, or 0 if it is unknown. */
-  #total = 0;
+  readonly #witnesses: Witnesses;
+  /** The most keys that each database has counted since the start. */
+  readonly #counts = new Array<number>(DATABASES).fill(0);
   readonly #additions = new Additions([]);
 
-  constructor(connection: ClusterConnection, csv: CsvWriter | null, account: Account) {
-    this.#connection = connection;
-    this.#csv = csv;
+  constructor(scan: Scan, account: Account) {
+    const { connection, output } = scan;
+    this.#scan = scan;
     this.#account = account;
-    const reason = csv && 'CSV holds only strings; use --format jsonl';
-    const lacks = (key: Uint8Array, what: string): void => {
-      const text = `the key ${nameOf(key)} in database ${connection.database} lacks ${what}`;
-      this.#account.miss({ part: 'keys', text });
+    this.#witnesses = new Witnesses(scan.client);
+    this.#server = {
+      send: (commands) => connection.send(commands),
+      refusalOf,
+      lacks: (key, what) => output.lacks(connection.database, key, what),
+      lost: () => {
+        this.#isLost = true;
+      },
     };
-    const lost = (): void => {
-      this.#isLost = true;
-    };
-    this.#server = { send: (commands) => connection.send(commands), refusalOf, lacks, lost };
     this.#reader = new KeyReader(this.#server, {
       tells: { remaining: false, exact: true },
-      whyNoCollections: reason,
-      note: (text) => this.#account.miss({ part: 'keys', text, count: null }),
+      whyNoCollections: output.csv && ONLY_STRINGS,
+      note: (text) => account.miss({ part: 'keys', text, count: null }),
     });
   }
 
-  async run(selection: Selection, write: Write): Promise<void> {
-    const path = this.#csv === null ? PATHS.lines : PATHS.csv;
-    const takesAll = selection.db === null && hasEveryName(selection);
+  async run(selection: Selection): Promise<void> {
     for (const holding of HOLDINGS) {
-      const carriage = carriageOf(path, holding);
-      if (carriage === 'carried') await this.#carry(holding, selection, write);
+      const carriage = carriageOf(this.#scan.output.path, holding);
+      if (carriage === 'carried') await this.#carry(holding, selection);
       else if (carriage === 'gap' && (await this.#covers(selection, holding)))
-        await this.#missAny(holding, 'the format cannot hold them');
+        await this.#missAny(holding, NOT_IN_FORMAT);
     }
-    await this.#writeKeys(selection, write);
-    if (takesAll) this.#account.progress.say(apartText(path));
+    await this.#writeKeys(selection);
   }
 
   /** An export of only some names has no declarations. */
   async #covers(selection: Selection, { isIn }: Holding): Promise<boolean> {
     if (selection.db === null || !hasEveryName(selection)) return hasEveryName(selection);
-    return isIn !== undefined && converse(isIn(selection.db, serverOf(this.#connection).ask));
+    return isIn !== undefined && converse(isIn(selection.db, serverOf(this.#scan.connection).ask));
   }
 
   /** Writes a holding, or reads what it adds to the selected keys. */
-  async #carry(holding: Holding, { db, pattern }: Selection, write: Write): Promise<void> {
-    const [{ write: writeAll, additions }, server] = [holding.lines!, serverOf(this.#connection)];
-    const file: LinesTarget = {
-      write: (field, lines) =>
-        requesting(async () => {
-          if (lines.length > 0) await write(lines.map((it) => wordsLine(field, it)).join(''));
-        }),
-    };
-    const glob = new Glob(pattern);
+  async #carry(holding: Holding, selection: Selection): Promise<void> {
+    const [{ write, additions }, server] = [holding.lines!, serverOf(this.#scan.connection)];
+    const glob = new Glob(selection.pattern);
     const wants = ({ database, key }: KeyName): boolean =>
-      (db ?? database) === database && glob.matches(key, 0, key.length);
-    const isWanted = await this.#covers({ db, pattern }, holding);
-    const isWritten = !writeAll || !isWanted || (await converse(writeAll(server, file)));
+      (selection.db ?? database) === database && glob.matches(key, 0, key.length);
+    const isWanted = write !== undefined && (await this.#covers(selection, holding));
+    const isWritten = !isWanted || (await converse(write(server, this.#scan.output)));
     const added = additions ? await converse(additions(server, wants)) : [];
     this.#additions.add(added ?? []);
-    if (!isWritten || added === null) await this.#missAny(holding, 'this user may not read them');
+    if (!isWritten || added === null)
+      await this.#missAny(holding, 'because this user may not read them');
   }
 
-  async #missAny(holding: Holding, reason: string): Promise<void> {
-    const has = await hasAny(this.#connection, holding);
-    if (has === false) return;
-    const which = has ? '' : ', if the cluster has any';
-    const text = `${holding.name} are left out${which}, because ${reason}`;
-    this.#account.miss({ part: holding, text, count: null });
+  async #missAny(holding: Holding, cause: string): Promise<void> {
+    const has = await hasAny(this.#scan.connection, holding);
+    if (has !== false)
+      this.#scan.output.miss(holding, (has ? '' : 'if the cluster has any, ') + cause);
   }
 
-  async #writeKeys(selection: Selection, write: Write): Promise<void> {
-    const connection = this.#connection;
+  async #writeKeys(selection: Selection): Promise<void> {
+    const { connection, output, write } = this.#scan;
     const readable = await readableOf(connection);
     for (const [db, scope] of await this.#scopes(selection, readable)) {
       connection.database = db;
       const attached = await attachedKeys({ server: this.#server, readable, db, scope });
-      let counted = 0;
-      const shortfall = await findShortfall(
-        async () => (counted = await scope.count(this.#reader, this.#account.progress)),
-        () => this.#writeDatabase(scope, attached, write, counted),
-      );
+      const count = async (): Promise<number> => {
+        const keys = await scope.count(this.#reader, this.#account.progress);
+        this.#counts[db] = Math.max(this.#counts[db]!, keys);
+        return keys;
+      };
+      const shortfall = await findShortfall(count, () => this.#writeDatabase(scope, attached));
       reportShortfall(shortfall, `database ${db}`, this.#account);
     }
     for (const added of this.#additions.restAt(Date.now())) {
-      const { expiresAt } = added;
-      const expiry = expiresAt === null ? null : { at: BigInt(expiresAt) };
-      const item = { key: added.key, parts: partsAround(added).flat(), expiry };
-      await write(recordsOf(added.database, item).map(jsonLine).join(''));
-      this.exported++;
+      for (const part of partsAround(added).flat()) output.add(added.database, added.key, part);
+      output.end(added.expiresAt);
     }
-  }
-
-  #withAdditions(db: number, item: Item): Item {
-    const [before, after] = partsAround(this.#additions.take(db, item.key, item.parts[0]!.type));
-    return { ...item, parts: [...before, ...item.parts, ...after] };
+    await write(output.take());
   }
 
   /** Exports the selected database, and returns the number of keys read. */
-  async #writeDatabase(scope: Scope, attached: ReadonlySet<string>, write: Write, counted: number) {
-    const [db, before] = [this.#connection.database, this.#read];
+  async #writeDatabase(scope: Scope, attached: ReadonlySet<string>): Promise<number> {
+    const [db, before] = [this.#scan.connection.database, this.#read];
     const isWanted = (key: Uint8Array): boolean => {
       const isAttached = attached.size > 0 && attached.has(latin1(key));
       if (isAttached) this.#skip({ key, type: 'leased', reason: '' });
       return !isAttached;
     };
-    let [witnesses, isFlushed]: [Uint8Array[], boolean] = [[], false];
+    const isSmall = this.#counts[db]! <= SMALL_KEYS_MAX;
+    let isFlushed = false;
     for await (const batch of scope.batches(this.#reader, isWanted)) {
-      await this.#writeBatch(batch, write, 1);
-      const gone = await this.#reader.missing(witnesses);
-      isFlushed ||= gone.length >= WITNESSES.MIN && gone.length === witnesses.length;
-      witnesses = [...witnesses, ...batch.items.map(({ key }) => key)].slice(-WITNESSES.MAX);
+      const keys = [...batch.items, ...batch.large].map(({ key }) => key);
+      isFlushed ||= await this.#witnesses.haveAllChanged(db, keys, isSmall);
+      await this.#writeBatch(batch, 1);
     }
+    const read = this.#read - before;
     // A flush before the first page leaves no witnesses.
-    isFlushed ||= this.#read - before < WITNESSES.MIN && counted >= 2 * WITNESSES.MIN;
-    const text = `the keys were flushed, swapped or all replaced while database ${db} was read`;
-    if (isFlushed) this.#account.miss({ part: 'keys', text, count: null });
-    return this.#read - before;
+    if (isFlushed || (read < WITNESSES.MIN && this.#counts[db]! >= 2 * WITNESSES.MIN)) {
+      const text = `the keys were flushed, swapped or all replaced while database ${db} was read`;
+      this.#account.miss({ part: 'keys', text, count: null });
+    }
+    return read;
   }
 
-  async #writeBatch({ items, large, skipped }: Batch, write: Write, attempt: number) {
-    const db = this.#connection.database;
-    const records = items.flatMap((item) => recordsOf(db, this.#withAdditions(db, item)));
-    await write(this.#csv?.rows(records) ?? records.map(jsonLine).join(''));
-    this.exported += items.length;
-    for (const each of large) await this.#writeLarge(each, write, skipped);
+  async #writeBatch({ items, large, skipped }: Batch, attempt: number): Promise<void> {
+    const [db, { output }] = [this.#scan.connection.database, this.#scan];
+    for (const { key, parts, expiry } of items) {
+      const [before, after] = partsAround(this.#additions.take(db, key, parts[0]!.type));
+      for (const part of [...before, ...parts, ...after]) output.add(db, key, part);
+      output.end(timeOf(expiry));
+    }
+    for (const each of large)
+      if (!(await this.#writeLarge(each))) skipped.push({ ...each, reason: CHANGED });
+    await this.#flush();
     for (const each of skipped) {
       if (each.reason !== CHANGED) this.#skip(each);
       else if (attempt < ATTEMPTS) {
         this.#isLost = false;
         for await (const again of this.#reader.batchesOf([each.key]))
-          await this.#writeBatch(again, write, attempt + 1);
+          await this.#writeBatch(again, attempt + 1);
       } else this.#skip(this.#isLost ? { ...each, reason: 'a value is lost' } : each);
     }
-    this.#show('');
   }
 
   get #read(): number {
-    return this.exported + this.#skipped;
+    return this.#scan.output.exported + this.#skipped;
   }
 
   async #scopes({ db, pattern }: Selection, readable: readonly ReadGrant[]) {
-    const connection = this.#connection;
+    const { connection } = this.#scan;
     const wanted = db === null ? Array.from({ length: DATABASES }, (_, at) => at) : [db];
     const all = wanted.map((each) => [each, new Scope(readable, each, pattern)] as const);
     const scopes = new Map(all.filter(([, scope]) => !scope.isEmpty));
@@ -215,72 +206,50 @@ export class FileExport {
     } else if (Buffer.from(pattern).toString() === '*') {
       for (const each of wanted) {
         connection.database = each;
-        this.#total += Number(textOf((await connection.send([['DBSIZE']]))[0]!)) || 0;
+        this.#counts[each] = Number(textOf((await connection.send([['DBSIZE']]))[0]!)) || 0;
       }
     }
     return scopes;
   }
 
-  /** The last line has the expiry, so each part waits for the next. */
-  async #writeLarge({ key, type, parts }: LargeKey, write: Write, skipped: Skipped[]) {
-    const about = { db: this.#connection.database, key, expiresAt: null };
-    let last: Part | null = null;
-    let isOpen = false;
-    let isChanged = false;
-    const added = this.#additions.take(about.db, key, type);
-    const [before, after] = partsAround(added);
-    async function* allParts() {
-      for (const some of [before, parts, after]) yield* some;
-    }
+  /** Returns false if the key has changed meanwhile. The reader of a list notices that itself. */
+  async #writeLarge({ key, type, parts }: LargeKey): Promise<boolean> {
+    const [db, { client, output }] = [this.#scan.connection.database, this.#scan];
+    const revisionOf = async () => type === 'list' || (await witnessOf(client, db, key)).revision;
+    const added = this.#additions.take(db, key, type);
+    const [[before, after], revision] = [partsAround(added), await revisionOf()];
     try {
-      for await (const part of allParts()) {
-        if (last !== null) await write(jsonLine({ ...about, part: last, end: 'more' }));
-        isOpen = last !== null;
-        last = part;
-        this.#show(` (at the large ${typeName(type)} ${nameOf(key)})`);
+      for (const some of [before, parts, after]) {
+        for await (const part of some) {
+          output.add(db, key, part);
+          await this.#flush();
+        }
       }
+      const expiry = await this.#reader.expiryOf(key);
+      if (expiry === 'gone' || revision !== (await revisionOf())) throw new KeyChanged();
+      output.end(timeOf(expiry));
+      return true;
     } catch (error) {
       if (!(error instanceof KeyChanged)) throw error;
-      isChanged = true;
+      output.end('gone');
+      if (added !== null) this.#additions.add([added]);
+      return false;
     }
-    const expiry = await this.#reader.expiryOf(key);
-    if (last === null || isChanged || expiry === 'gone') {
-      if (isOpen) await write(jsonLine({ ...about, part: last!, end: 'gone' }));
-      this.#additions.add(added === null ? [] : [added]);
-      skipped.push({ key, type, reason: CHANGED });
-      return;
-    }
-    await write(jsonLine({ ...about, part: last, expiresAt: timeOf(expiry), end: 'last' }));
-    this.exported++;
   }
 
-  #show(detail: string): void {
-    const label =
-      this.#total === 0 ? `exported ${countText(this.exported, 'key')}` : 'exporting keys';
-    this.#account.progress.show(label + detail, this.#read, this.#total);
+  #flush(): Promise<void> {
+    return this.#scan.write(this.#scan.output.take());
   }
 
   #skip({ key, type, reason }: Skipped): void {
-    const { database } = this.#connection;
-    const text = `skipped the ${typeName(type)} ${nameOf(key)} in database ${database}: ${reason}`;
-    this.#account.miss(
-      type.startsWith('lease') ? leasedGap(key, database, type) : { part: 'keys', text },
-    );
+    const db = this.#scan.connection.database;
+    if (type.startsWith('lease')) this.#account.miss(leasedGap(key, db, type));
+    else this.#scan.output.skip(db, key, type, reason);
     this.#skipped++;
   }
 }
 
-type Exported = Pick<Item, 'key' | 'parts'> & { readonly expiry: Pick<Expiry, 'at'> | null };
-
-const timeOf = (expiry: Pick<Expiry, 'at'> | null): number | null => expiry && Number(expiry.at);
-
-function recordsOf(db: number, { key, parts, expiry }: Exported): KeyRecord[] {
-  return parts.map((part, at) =>
-    at < parts.length - 1
-      ? { db, key, part, expiresAt: null, end: 'more' }
-      : { db, key, part, expiresAt: timeOf(expiry), end: 'last' },
-  );
-}
+const timeOf = (expiry: Expiry | null): number | null => expiry && Number(expiry.at);
 
 function refusalOf(command: string, reply: RespReply): Error {
   const message = `the cluster refused ${command}: ${textOf(reply)}`;

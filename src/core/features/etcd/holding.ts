@@ -117,10 +117,10 @@ export const ETCD_KEYS: Holding = {
     clear: clearEtcd,
   },
   rdb: {
-    listMissing({ head: { etcdKeys } }, file) {
-      if (etcdKeys > 0 && file.database === null)
-        file.list('*', 'etcd', `${file.countText(etcdKeys, 'key')} left out`);
-    },
+    missing: ({ head: { etcdKeys } }, database, { countText }) =>
+      etcdKeys > 0 && database === null
+        ? [['*', 'etcd', `${countText(etcdKeys, 'key')} left out`]]
+        : [],
   },
   lines: null,
   comparison: ETCD_COMPARISON,

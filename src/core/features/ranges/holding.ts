@@ -113,12 +113,16 @@ export const RANGE_INDEXES: Holding = {
   },
   standby: { mirror: (state, standby) => (isLastGroup(state) ? mirrored(state, standby) : null) },
   rdb: {
-    listMissing(group, file) {
+    missing(group, wanted, { printable }) {
       const { meta, settings } = group.head;
       const record = meta.group === settings.groupCount - 1 && recordIn(group, INDEXES_RECORD);
-      for (const { database, prefix } of record ? readDeclared(record) : [])
-        if ((file.database ?? database) === database)
-          file.list(file.printable(prefix), 'index', `left out of database ${database}`);
+      return (record ? readDeclared(record) : [])
+        .filter(({ database }) => (wanted ?? database) === database)
+        .map(({ database, prefix }) => [
+          printable(prefix),
+          'index',
+          `left out of database ${database}`,
+        ]);
     },
   },
   lines: null,

@@ -9,7 +9,7 @@ import { prefixesIn } from '../../spread-prefixes.ts';
 import { CATALOG_GROUP } from '../../types.ts';
 import type { Gap } from '../gap.ts';
 import type { Holding, Mirrored, Restorer, RestoreTarget, Standby, Write } from '../holding.ts';
-import { recordIn } from '../holding.ts';
+import { recordIn, type SpooledGroup } from '../holding.ts';
 import { isSameRing, type KeyRing, type Question, type Talk, type Voice } from '../talk.ts';
 import {
   awaitBuilds,
@@ -206,6 +206,11 @@ function mirror(state: StoreState, standby: Standby): Mirrored {
   };
 }
 
+function declarationsIn(group: SpooledGroup): Declaration[] {
+  const record = recordIn(group, SEARCH_RECORD);
+  return record === null ? [] : commandsOfCatalog(readSearchCatalog(record));
+}
+
 export const SEARCH_DECLARATIONS: Holding = {
   name: 'search indexes',
   stage: 'before-keys',
@@ -236,18 +241,18 @@ export const SEARCH_DECLARATIONS: Holding = {
     },
   },
   rdb: {
-    listMissing(group, file) {
-      const record = (file.database ?? 0) === 0 ? recordIn(group, SEARCH_RECORD) : null;
-      for (const it of record === null ? [] : commandsOfCatalog(readSearchCatalog(record))) {
-        const name = file.printable(latin1Bytes(identityOf(it)));
-        file.list(name, kindOf(it), 'left out; an export as JSON lines has it');
-      }
-    },
+    missing: (group, database, { printable }) =>
+      ((database ?? 0) === 0 ? declarationsIn(group) : []).map((it) => [
+        printable(latin1Bytes(identityOf(it))),
+        kindOf(it),
+        'left out; an export as JSON lines has it',
+      ]),
   },
   lines: {
+    writeGroup: (group, file) => file.declare('search', declarationsIn(group).map(bytesOfWords)),
     *write({ ask }, file) {
       const all = yield* listDeclarations(ask);
-      if (all !== null) yield* file.write('search', all.map(bytesOfWords));
+      if (all !== null) file.declare('search', all.map(bytesOfWords));
       return all !== null;
     },
   },

@@ -231,6 +231,7 @@ export interface ProcessFacts {
   readonly id: number;
   /** The kernel, its release and the processor. */
   readonly system: string;
+  readonly httpPort: number;
   /** Where it listens for clients. */
   readonly port: number;
   readonly residentBytes: number;

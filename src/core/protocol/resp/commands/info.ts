@@ -26,7 +26,13 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
   if (facts === null) return {};
   const { residentBytes, systemMemoryBytes } = facts;
   return {
-    Server: { os: facts.system, process_id: facts.id, run_id: facts.runId, tcp_port: facts.port },
+    Server: {
+      os: facts.system,
+      process_id: facts.id,
+      run_id: facts.runId,
+      tcp_port: facts.port,
+      apex_http_port: facts.httpPort,
+    },
     Memory: {
       used_memory_rss: residentBytes,
       used_memory_rss_human: mebibytes(residentBytes),

@@ -84,16 +84,23 @@ test('an undamaged frame is never counted as bad', () => {
   expect(() => turn()).toThrow('node 1 drops a good frame');
 });
 
-test('a saved snapshot clears the out-of-space flag', () => {
+/** Runs a save at index 5 on a full disk, beside an earlier file of that index. Returns the turn that ends it. */
+function saveAgain(isSaved: boolean): () => void {
   const { group, turn } = setup();
-  group.files.save = { meta: { index: 5 } };
+  const valueFiles = new Set<number>();
+  group.files.files = [{ index: 5, valueFiles: new Set() }];
+  group.files.save = { meta: { index: 5 }, valueFiles };
   group.saving.isOutOfSpace = true;
   turn();
   group.files.save = null;
-  expect(() => turn()).not.toThrow();
-  group.files.save = { meta: { index: 6 } };
-  turn();
-  group.files.files = [{ index: 6 }];
-  group.files.save = null;
-  expect(() => turn()).toThrow('node 1 saved a snapshot');
+  if (isSaved) group.files.files = [{ index: 5, valueFiles }];
+  return turn;
+}
+
+test('a saved snapshot clears the out-of-space flag', () => {
+  expect(saveAgain(true)).toThrow('node 1 saved a snapshot');
+});
+
+test('an earlier file of the same index does not count as saved', () => {
+  expect(saveAgain(false)).not.toThrow();
 });

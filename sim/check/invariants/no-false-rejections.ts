@@ -66,7 +66,8 @@ export class RejectionCheck {
     if (files.save === before) return;
     this.#saves.set(group, files.save);
     if (before === null || !isOutOfSpace) return;
-    if (!files.files.some(({ index }) => index === before.meta.index)) return;
+    // The index does not tell: after a repair, a node saves the snapshot that it already has again.
+    if (!files.files.some(({ valueFiles }) => valueFiles === before.valueFiles)) return;
     violate('availability', `node ${node} saved a snapshot, but reports no space for it`);
   }
 }

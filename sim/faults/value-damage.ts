@@ -22,7 +22,6 @@ import { replicaOf } from '../../src/node/values/tasks.ts';
 import { violate } from '../check/online/violate.ts';
 import type { Cluster } from '../run/cluster.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
-import { keepUndamaged } from '../world/disk-damage.ts';
 import type { SimulatedFile } from '../world/disk-file.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
@@ -39,7 +38,6 @@ interface Spot {
   readonly group: number;
   readonly item: StoredItem;
   readonly file: SimulatedFile;
-  readonly original: Uint8Array;
 }
 
 export class ValueDamage {
@@ -113,18 +111,16 @@ export class ValueDamage {
     const { name } = group.store.slab.cold.files.get(item.file)!;
     const file = world.disk(node).find(name);
     if (file === null || file.isDirty(offset, storedBytes)) return;
-    const original = file.durableBytes().slice(offset, offset + storedBytes);
     // The item's head is damaged as well as its value, but never its padding.
     const at = this.#stream.between(0, item.valueAt + item.id.valueBytes - 1);
     const isZeroed = this.#stream.permille(200);
-    keepUndamaged(world.disk(node), file);
-    file.damage(offset, storedBytes, (bytes) => {
+    file.damageValue(offset, storedBytes, (bytes) => {
       if (isZeroed) bytes.fill(0);
       else bytes[at]! ^= 1 << this.#stream.between(0, 7);
     });
     world.faults.count('value-damage', node, () => `${name} at ${offset}`);
     if (this.#spots.size === 0) this.#poll();
-    this.#spots.add({ node, group: group.id, item, file, original });
+    this.#spots.add({ node, group: group.id, item, file });
   }
 
   /** Rules 2 and 3. */
@@ -138,8 +134,7 @@ export class ValueDamage {
       const small = new Set(groups.filter(isSmall).map(({ id }) => id as number));
       for (const spot of this.#spots) {
         if (this.#cluster.lost.size === 0 && !small.has(spot.group)) continue;
-        const { file, item, original } = spot;
-        file.damage(item.offset, item.storedBytes, (bytes) => bytes.set(original));
+        spot.file.healValue(spot.item.offset, spot.item.storedBytes);
         this.#spots.delete(spot);
       }
       if (this.#spots.size > 0) this.#poll();
@@ -148,7 +143,7 @@ export class ValueDamage {
 
   /** Rule 4. The scrub would take minutes, so it is told the files, as after a failed export. */
   awaitRepairs(scenario: Scenario): void {
-    const isRepaired = ({ node, group: id, item, file }: Spot): boolean => {
+    const isRepaired = ({ node, group: id, item }: Spot): boolean => {
       const state = this.#cluster.node(node)?.state;
       const group = state?.groups.find((it) => it.id === id);
       if (group === undefined) return true;
@@ -159,7 +154,9 @@ export class ValueDamage {
         return true;
       const own = store.slab.cold.files.get(item.file)!;
       if (own.sweep === null) replicaOf(state!, store, files).suspects.add(own);
-      return this.#cluster.world.disk(node).find(own.name) !== file;
+      // The file may be another by now. If it is an earlier copy, it has the damage too.
+      const file = this.#cluster.world.disk(node).find(own.name);
+      return file?.hasDamagedValue(item.offset, item.storedBytes) !== true;
     };
     const message = 'a damaged value is not repaired, although a member has a good copy';
     const limit = { ms: 30_000, stepUs: 20_000 };

@@ -88,3 +88,34 @@ describe('damage to cold data', () => {
     expect(fixture.read('a', 512, 512)).toEqual(filled(512, 1));
   });
 });
+
+describe('a damaged value on a disk that is put back', () => {
+  function putBack(heals: boolean) {
+    const fixture = new DiskFixture('1', {});
+    const { disk } = fixture;
+    fixture.prepare('a', 1_024);
+    fixture.write('a', 0, filled(1_024, 1), true);
+    const file = disk.find('a')!;
+    file.damageValue(100, 8, (bytes) => bytes.fill(0));
+    const copy = disk.copy('visible');
+    disk.putBack(copy);
+    if (heals) file.healValue(100, 8);
+    const read = (isNode: boolean): Uint8Array => {
+      const into = new Uint8Array(8);
+      disk.readNow('a', 100, into, isNode);
+      return into;
+    };
+    const isDamaged = disk.find('a')!.hasDamagedValue(100, 8);
+    return { byNode: read(true), byChecker: read(false), isDamaged };
+  }
+
+  test('is still damaged for the node, and still intact for checkers', () => {
+    const expected = { byNode: filled(8, 0), byChecker: filled(8, 1), isDamaged: true };
+    expect(putBack(false)).toEqual(expected);
+  });
+
+  test('is healed with its original', () => {
+    const expected = { byNode: filled(8, 1), byChecker: filled(8, 1), isDamaged: false };
+    expect(putBack(true)).toEqual(expected);
+  });
+});

@@ -74,14 +74,6 @@ function damageableFile(
   return mayDamage({ node, kind, file: name, offset, length: SECTOR_BYTES }) ? file : null;
 }
 
-/** Call it before a value file is damaged, because checkers read its intact bytes. */
-export function keepUndamaged(disk: SimulatedDisk, file: SimulatedFile): void {
-  // A value file only grows, so an earlier copy still holds for its part.
-  const copy = Uint8Array.from(file.durableBytes());
-  copy.set(disk.undamaged.get(file)?.subarray(0, copy.length) ?? []);
-  disk.undamaged.set(file, copy);
-}
-
 function note({ options }: SimulatedDisk, { file, offset }: ColdSector, kind: string): void {
   options.faults.count(`disk-${kind}`, options.node, () => `${file} at ${offset}`);
 }

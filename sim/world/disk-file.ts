@@ -63,6 +63,10 @@ export class SimulatedFile {
   private durableSize = 0;
   /** The number of submitted syncs that have not completed. The disk maintains it. */
   syncsInFlight = 0;
+  /** The durable bytes of a damaged value file without that damage. Checkers read them. */
+  undamaged: Uint8Array | null = null;
+  /** The copies that have taken over some of that damage. */
+  private readonly damagedCopies: SimulatedFile[] = [];
 
   size(): number {
     return this.cachedSize;
@@ -168,6 +172,28 @@ export class SimulatedFile {
     if (!this.isDirty(offset, length)) this.cache.write(offset, bytes);
   }
 
+  /** Damages a value file, and keeps its intact bytes. */
+  damageValue(offset: number, length: number, change: (bytes: Uint8Array) => void): void {
+    // A value file only grows, so the bytes that were kept earlier still hold for their part.
+    const intact = Uint8Array.from(this.durableBytes());
+    intact.set(this.undamaged?.subarray(0, intact.length) ?? []);
+    this.undamaged = intact;
+    this.damage(offset, length, change);
+  }
+
+  /** Whether `damageValue` has changed a byte in this range, here or before this file was copied. */
+  hasDamagedValue(offset: number, length: number): boolean {
+    const intact = this.undamaged?.subarray(offset, offset + length) ?? new Uint8Array(0);
+    return this.durable.read(offset, intact.length).some((byte, at) => byte !== intact[at]);
+  }
+
+  /** Takes back `damageValue` in this range, also in the copies that may be put back later. */
+  healValue(offset: number, length: number): void {
+    const intact = this.undamaged!.subarray(offset, offset + length);
+    if (intact.length > 0) this.damage(offset, intact.length, (bytes) => bytes.set(intact));
+    for (const copy of this.damagedCopies) copy.healValue(offset, length);
+  }
+
   /** From now on the sector that holds `offset` cannot be read, until it is written again. */
   loseSector(offset: number): void {
     this.unreadable.add(Math.floor(offset / SECTOR_BYTES));
@@ -199,6 +225,8 @@ export class SimulatedFile {
     }
     file.cachedSize = size;
     file.durableSize = size;
+    file.undamaged = this.undamaged?.subarray(0, size) ?? null;
+    if (file.undamaged !== null) this.damagedCopies.push(file);
     return file;
   }
 

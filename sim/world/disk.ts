@@ -62,8 +62,6 @@ interface Pending extends Submission {
 
 export class SimulatedDisk implements DiskPort, BlockingDiskPort {
   readonly options: DiskOptions;
-  /** For each value file that was damaged, its durable bytes without that damage. */
-  readonly undamaged = new WeakMap<object, Uint8Array>();
   private effects: DiskEffects;
   private submitted = 0;
   readonly queue: DiskQueue;
@@ -132,7 +130,7 @@ export class SimulatedDisk implements DiskPort, BlockingDiskPort {
   readNow(file: string, offset: number, into: Uint8Array, mayFail: boolean): boolean {
     if (!mayFail) {
       const [stored, end] = [this.find(file), offset + into.length];
-      const copy = stored && this.undamaged.get(stored);
+      const copy = stored?.undamaged;
       const isCopied = copy && end <= copy.length;
       const found = isCopied
         ? copy.subarray(offset, end)

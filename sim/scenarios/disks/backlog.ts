@@ -2,7 +2,6 @@
 import { expect } from 'vitest';
 import { memoryUseOf } from '../../../src/node/storage/memory-use.ts';
 import { textIn } from '../../check/reference/commands.ts';
-import { keepUndamaged } from '../../world/disk-damage.ts';
 import { startScenario } from '../directed.ts';
 import { bulk, type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
@@ -61,8 +60,7 @@ export function damage(scenario: Scenario, id: number, text: string): void {
     const durable = file.durableBytes();
     const at = textIn(durable, 0, durable.length).indexOf(text);
     if (at < 0) continue;
-    keepUndamaged(scenario.world.disk(id as never), file);
-    file.damage(at + 300, 1, (bytes) => bytes.fill(0x21));
+    file.damageValue(at + 300, 1, (bytes) => bytes.fill(0x21));
     count++;
   }
   expect(count).toBeGreaterThan(0);

@@ -5,14 +5,13 @@
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { MixedFeatures } from '../workloads/entries/mixed-features.ts';
 import type { CacheClients } from '../workloads/redis/cache-clients.ts';
-import { hasConverged } from './liveness.ts';
 
 /** Enough for the settings to reach every group, and for its leader to evict. */
 const EVICTING_MS = 400;
 const STEP_US = 50_000;
 
 export function closeRun(scenario: Scenario, mixed: MixedFeatures, cache: CacheClients): void {
-  const { cluster, reachable } = scenario;
+  const { cluster } = scenario;
   mixed.playRound({ mayFlush: false });
   for (let waitedMs = 0; !cache.shrinkToSize(); waitedMs += EVICTING_MS) {
     scenario.check(waitedMs < cluster.config.livenessMsMax, 'a cache stays above its cache-size');
@@ -23,7 +22,6 @@ export function closeRun(scenario: Scenario, mixed: MixedFeatures, cache: CacheC
   scenario.pass(EVICTING_MS);
   mixed.playRound({ mayFlush: true });
   scenario.pass(STEP_US / 1_000);
-  const limit = { ms: cluster.config.livenessMsMax, stepUs: STEP_US };
-  scenario.until(() => hasConverged(cluster, reachable), limit, 'a cache does not converge');
+  scenario.convergeReachable(STEP_US, 'a cache does not converge');
   cluster.probes.sometimes('evicted-without-scope', cache.evictedKeys > before);
 }

@@ -118,6 +118,15 @@ export class Scenario {
     this.until(() => this.hasConverged(), limit, message);
   }
 
+  /**
+   * The same for the reachable nodes, with the run's bound on liveness. The default limit is too short
+   * for them: placement rests only when SWIM has declared a lost node dead, after 12 probe periods or more.
+   */
+  convergeReachable(stepUs: number, message: string): void {
+    const limit = { ms: this.cluster.config.livenessMsMax, stepUs };
+    this.until(() => hasConverged(this.cluster, this.reachable), limit, message);
+  }
+
   /** Stops the workload, and waits until it is idle and the nodes have converged. */
   settle(): void {
     for (const client of this.workload) client.isStopped = true;

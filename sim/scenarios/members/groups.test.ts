@@ -101,6 +101,20 @@ describe('placement', () => {
     expect(scenario.wait(hasBoth, LIMIT)).toBe(true);
   });
 
+  test('a move to a silent node is counted until SWIM declares that node dead', () => {
+    const scenario = start({ nodes: 4, groups: 2 }, { probePeriodMs: 3_000, heartbeatMs: 100 });
+    const isShort = (id: number): boolean => heldBy(scenario, id).length < 2;
+    const silent = scenario.world.nodes.findLast((id) => isShort(id) && id !== scenario.leader())!;
+    scenario.kill(silent);
+    scenario.reachable.splice(scenario.reachable.indexOf(silent), 1);
+    scenario.pass(5_000);
+    expect(ask(scenario, 'GROUPS SET replicas 4')).toBe(OK);
+    scenario.pass(1_000);
+    expect(statusOf(scenario).movesLeft).toBeGreaterThan(0);
+    scenario.convergeReachable(LIMIT.stepUs, 'placement does not come to rest');
+    expect(statusOf(scenario).nodes.find(({ id }) => id === silent)!.deadMs).not.toBeNull();
+  });
+
   test('nodes that all name the same zone still keep three replicas', () => {
     const { groups, blocked } = statusOf(start({ nodes: 4, zones: 1 }));
     expect(groups.slice(1).map(({ voters }) => voters.length)).toEqual([3, 3, 3]);

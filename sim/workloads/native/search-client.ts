@@ -13,7 +13,6 @@ import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { OPERATION } from '../../../src/core/types.ts';
 import { mayWrite } from '../../check/reference/command-list.ts';
 import { textIn } from '../../check/reference/commands.ts';
-import { hasConverged } from '../../run/liveness.ts';
 import { recur } from '../../run/recur.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
@@ -37,6 +36,7 @@ const PAUSE_MS = 250;
 const CALLS_MAX = 60;
 const FINAL_CALLS = 8;
 const FINAL_MS_MAX = 5_000;
+const FINAL_STEP_US = 500;
 /** With a larger budget for a turn, these searches end in their first slice. */
 const SLICED_WORK_MAX = 100_000;
 const RACE = { SEARCHES: 8, QUICK_TURN_US: 30, SLOW_TURN_US: 3_000, WAIT_MS: 500 } as const;
@@ -94,7 +94,7 @@ export class SearchClient {
     scenario.wait(() => this.#served >= wanted, { ms: FINAL_MS_MAX });
     this.#disconnect();
     if (scenario.cluster.config.node.turnWorkMax <= SLICED_WORK_MAX) this.#race();
-    scenario.until(() => hasConverged(scenario.cluster, scenario.reachable));
+    scenario.convergeReachable(FINAL_STEP_US, 'the nodes do not converge after the last searches');
   }
 
   /** A node ends a search long before a write commits. So this slows all nodes until a write has overtaken each search. */

@@ -3,6 +3,8 @@
  *
  * A node takes its snapshot some time after the leader's position. So only the bytes tell which state was copied.
  */
+import { counterName, decodeRecord, RECORDS_MAX, slotName } from '../core/access/audit-record.ts';
+import { latin1 } from '../core/commands/arguments.ts';
 import type { SnapshotFault, SnapshotHead } from '../core/engine/snapshot/format.ts';
 import { SnapshotReader } from '../core/engine/snapshot/reader.ts';
 import { recordAt } from '../core/engine/stored-records.ts';
@@ -24,6 +26,17 @@ export class CatalogScan implements Catalog {
   read(name: Uint8Array): Uint8Array {
     const record = this.#reader && recordAt(this.#reader, CATALOG, name);
     return record?.bytes.slice(record.valueAt, record.valueAt + record.valueBytes) ?? NO_RECORD;
+  }
+
+  /** Whether the audit trail has a flush after this Unix time, of this database or, with null, of any. */
+  isFlushedAfter(time: number, database: number | null): boolean {
+    const count = Number(latin1(this.read(counterName('flush'))));
+    for (let number = Math.max(0, count - RECORDS_MAX); number < count; number++) {
+      const flush = decodeRecord(this.read(slotName('flush', number)));
+      const isOfDatabase = database === null || (flush.database ?? database) === database;
+      if (isOfDatabase && flush.time > time) return true;
+    }
+    return false;
   }
 
   /** Yields the pieces unchanged. The first has the whole HEAD block. Throws SNAPSHOT_DAMAGED. */

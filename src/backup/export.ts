@@ -53,6 +53,7 @@ export async function exportSnapshots(job: Export, write: Write, scratch: FileHa
   const wants: KeyFilter = (db, ...key) => (selection.db ?? db) === db && glob.matches(...key);
   const lost = { wants, isLeftOut: true };
   let incomplete = null as Incompleteness | null;
+  let [startedAt, isFlushed] = [Infinity, false];
   for (let group = 0; group < taking.source.groups; group++) {
     const steps = await patiently({ ...taking, isOnlyRedis: true, lost }, async (snapshotOf) => {
       const { pieces, time } = await snapshotOf(group);
@@ -61,12 +62,17 @@ export async function exportSnapshots(job: Export, write: Write, scratch: FileHa
       const found = incompletenessIn(catalog, 'redis');
       demandComplete(found, taking.allowsIncomplete);
       incomplete ??= found;
+      startedAt = Math.min(startedAt, time - snapshot.head.clockOffset);
+      // Each group has a moment of its own, so a flush meanwhile may have emptied only some of them.
+      isFlushed ||= group > 0 && catalog.isFlushedAfter(startedAt, selection.db);
       const standby = group === CATALOG_GROUP ? standbyTextOf(catalog, 'redis') : null;
       if (standby !== null) progress.say(`note: ${standby}`);
       return writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
     });
     while (format.pauses.advance(steps).done !== true) await write(format.take(false));
   }
+  const text = 'the keys were flushed while the groups were read';
+  if (isFlushed) taking.account.miss({ part: 'keys', text, count: null });
   await write(format.take(true));
   return incomplete;
 

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
+import { Source } from '../../backup/source.ts';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { kv } from '../../cli/testing/file-commands.ts';
 import { ClusterConnection } from '../connection.ts';
@@ -79,3 +80,17 @@ test.each(['a.rdb', 'a.csv'])(
     expect(await gapsOf('--match *')).toEqual(['indexes', 'search-indexes']);
   },
 );
+
+test("a flush between two groups' snapshots is a gap, unless it is of another database", async () => {
+  const node = await LoneNode.boot({ groupCount: 3 });
+  await node.run('FLUSHALL', 'SET a 1', 'SET b 2');
+  expect((await kv(node, 'export a.rdb')).exit).toBe(0);
+  const { snapshot } = Source.prototype;
+  vi.spyOn(Source.prototype, 'snapshot').mockImplementation(async function (this: Source, ...args) {
+    if (args[0].group === 1) await node.run('SET a 1', 'SET b 2', 'FLUSHDB');
+    return snapshot.apply(this, args);
+  });
+  const { exit, said } = await kv(node, 'export a.rdb');
+  expect([exit, said]).toEqual([1, expect.stringMatching(/were flushed.*stays as it was/s)]);
+  expect((await kv(node, 'export b.rdb --db 1')).exit).toBe(0);
+});

@@ -53,6 +53,17 @@ test('a promotion opens a standby with a gap, and fails afterwards', async () =>
   expect(await target.run('SET k v')).toBe('OK');
 });
 
+test('a promotion fails afterwards if the standby will evict keys that its source has kept', async () => {
+  const { source, target, sides, follow, ended } = await start(1, 1);
+  await source.run('SETTINGS SET maxmemory-policy allkeys-lru', `SET k ${'v'.repeat(9000)}`);
+  await follow();
+  await target.run('SETTINGS SET cache-size 4096');
+  await expect(promote({ ...sides, isForced: true }, new Transcript().account)).rejects.toThrow(
+    /keys .* takes writes all the same/,
+  );
+  await ended();
+});
+
 test('an importer that looks during a promotion ends without an error', async () => {
   const { sides, follow, ended } = await start(1, 1);
   await follow();

@@ -175,8 +175,9 @@ export interface Promotion {
 
 export async function promote(promotion: Promotion, account: Account): Promise<void> {
   const { lookout, fence, connection, isForced } = promotion;
+  let evicts = false;
   const check = async (): Promise<void> => {
-    await noteLimits(fence, account.progress);
+    evicts = await noteLimits(fence, account.progress);
     await noteSettings(fence, account.progress);
     await announceUsers(fence, 'promotion', account.progress);
   };
@@ -207,6 +208,7 @@ export async function promote(promotion: Promotion, account: Account): Promise<v
   account.progress.say(`promoted: ${fence.name} takes writes. ${advice}`);
   // A promotion happens in an emergency, so its gaps change only its exit status.
   missAll(storedObstacles(statuses), PATHS.promotion, account);
+  if (evicts) account.miss({ part: 'keys', text: null, count: null });
   if (!hasWholeCopy(statuses) || marksOf(statuses).some(isPartial))
     account.miss({ part: 'keys', text: null, count: null, isAccepted: isForced });
   demandWhole(account, `${fence.name} takes writes all the same.`);

@@ -136,13 +136,18 @@ export async function demandRoom(target: Fence, source: Fence | null, progress: 
   if (refusal !== null) progress.say(`note: ${refusal}`);
 }
 
-/** Only prints the warning, for a step that opens the cluster in an emergency and must not stop. */
-export async function noteLimits(target: Fence, progress: Progress): Promise<void> {
-  const warning = await roomBehind(target).then(
-    (room) => lackOf(target, room),
-    ({ message }) => `could not check whether the keys fit into ${target.name}: ${message}`,
-  );
+/**
+ * Only prints the warning, for a step that opens the cluster in an emergency and must not stop. Returns
+ * whether the cluster will evict more than a copy of a full cache does.
+ */
+export async function noteLimits(target: Fence, progress: Progress): Promise<boolean> {
+  const room = await roomBehind(target).catch(({ message }) => {
+    progress.say(`note: could not check whether the keys fit into ${target.name}: ${message}`);
+    return [];
+  });
+  const warning = lackOf(target, room);
   if (warning !== null) progress.say(`note: ${warning}`);
+  return room?.some((it) => it.evicts && shareOf(it) > 1 + OWN_RECORDS_SHARE) === true;
 }
 
 /** An open cluster evicts some time after the writes. Only then does it show which keys it keeps. */

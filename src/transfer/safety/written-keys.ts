@@ -83,7 +83,8 @@ export class WrittenKeys {
   /** Reports a gap for the keys that are gone or cannot be checked, unless the cluster has evicted none. */
   async demandPresent(cluster: ClusterConnection, account: Account): Promise<void> {
     const report = async (cause: string, count: number | null): Promise<void> => {
-      const remedy = 'Unless a client has removed them, raise maxmemory and repeat the command.';
+      const remedy =
+        'Unless a client has removed them, raise cache-size or maxmemory and repeat the command.';
       if (await mayHaveEvicted(cluster)) {
         const text = `${cause}. It may have evicted keys. ${remedy}`;
         account.miss({ part: 'keys', text, count });

@@ -30,16 +30,19 @@ async function restore(trial: Trial, source: Reading, ...args: string[]) {
     demandRefusal(await trial.kv(...accepted), /quota/i);
     await trial.setQuota(target, trial.enoughBytes);
   }
+  await trial.limit(target);
+  trial.startWorker(target);
   if (misfits.length > 0) {
     demandNamed(await trial.kv(...words), misfits);
     trial.notes.limits.add('an index that the groups cannot hold');
   }
-  await trial.succeed(...accepted);
+  demandSuccess(await trial.withRoom(target, accepted));
   return { target, rule };
 }
 
 export const BACKUP: Route = {
   name: 'backup',
+  hazards: ['limit', 'worker', 'lock'],
   async run(trial) {
     const [source, file] = [await trial.openSource(), trial.pathOf('full.apexkv')];
     await trial.draw(source);
@@ -84,6 +87,7 @@ async function startArchive(trial: Trial, source: Store) {
 
 export const MOMENT: Route = {
   name: 'moment',
+  hazards: ['limit', 'worker', 'lock', 'user', 'flush'],
   async run(trial) {
     const source = await trial.openSource();
     await trial.draw(source);
@@ -92,10 +96,11 @@ export const MOMENT: Route = {
     const moment = new Date().toISOString();
     await sleep(5);
     await trial.load(source)();
+    await trial.changeUser(source);
     // A restore takes the latest users, whatever its moment.
     const users = [...(await source.read())].filter(([, it]) => it.part === 'users');
     const expected = new Map([...[...then].filter(([, it]) => it.part !== 'users'), ...users]);
-    if (trial.choices.permille(300)) await source.site.client.call('FLUSHALL');
+    if (trial.hazards.flush) await source.site.client.call('FLUSHALL');
     await finish();
     const { target, rule } = await restore(trial, expected, place, '--at', moment);
     await trial.compare(target, rule, () => expected);
@@ -126,6 +131,7 @@ async function deleteEtcd({ site }: Store): Promise<string[]> {
 
 export const UNDO: Route = {
   name: 'undo',
+  hazards: ['worker', 'lock'],
   isInPlace: true,
   async run(trial) {
     const source = await trial.openSource();
@@ -140,6 +146,7 @@ export const UNDO: Route = {
     const hasEtcd = !trial.isTight && [...before.values()].some((it) => it.type === 'etcd key');
     const ofEtcd = hasEtcd ? await deleteEtcd(source) : null;
     await finish();
+    trial.startWorker(source);
     let written = 0;
     const write = () => client.call(['SET', `fresh:${trial.isTight ? 0 : written++}`, 1]);
     const stopWrites = trial.isTight ? null : trial.repeat(write);

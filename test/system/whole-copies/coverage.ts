@@ -15,6 +15,10 @@ export const LIMITS = [
   'a log that the importer has missed',
   'a gap that a flag has accepted',
   'a user who may not read all keys',
+  'a refusal of a target that would evict',
+  'a plain import from Redis',
+  'a cut-over from Redis',
+  'a replica that is cut off',
 ] as const;
 
 export type Limit = (typeof LIMITS)[number];

@@ -36,8 +36,8 @@ const LIMITS: readonly (readonly [file: string, name: string, usual: string, sma
 
 export interface CopyMutant {
   readonly id: string;
-  /** The route whose first seed must catch it. */
-  readonly route: string;
+  /** The seed that must catch it. */
+  readonly seed: number;
   /** The output of that seed must match this. */
   readonly finding: RegExp;
   readonly edits: readonly Edit[];
@@ -47,7 +47,7 @@ export interface CopyMutant {
 export const COPY_MUTANTS: readonly CopyMutant[] = [
   {
     id: 'drops-held-pop',
-    route: 'backup',
+    seed: 0,
     finding: /key "jobs:\w+" in database \d+ (is missing|differs)/,
     edits: [
       {
@@ -59,7 +59,7 @@ export const COPY_MUTANTS: readonly CopyMutant[] = [
   },
   {
     id: 'drops-alias',
-    route: 'backup',
+    seed: 0,
     finding: /alias "\S+" is missing/,
     edits: [
       {
@@ -71,9 +71,51 @@ export const COPY_MUTANTS: readonly CopyMutant[] = [
   },
   {
     id: 'drops-field-expiry',
-    route: 'lines',
+    seed: 3,
     finding: /key "\S+" in database \d+ differs/,
     edits: [{ file: 'src/transfer/commands.ts', find: 'time = ownTime;', replace: 'time = null;' }],
+  },
+  {
+    id: 'skips-question-for-room',
+    seed: 66,
+    finding: /key "cache:\S+" in database 0 is missing/,
+    edits: [
+      {
+        file: 'src/transfer/safety/room.ts',
+        find: "JSON.parse(info.get('apex_room') ?? 'null') ??",
+        replace: '[] ??',
+      },
+    ],
+  },
+  {
+    id: 'undoes-lists-first',
+    seed: 24,
+    finding: /a worker got the ids .* without jobs/,
+    edits: [
+      {
+        file: 'src/backup/restore/match.ts',
+        find: 'await restoreKeys(job, matches, (item) => !isQueue(item), report);',
+        replace: `await restoreKeys(job, matches, (item) => typeOf(item) === 'list', report);
+          await restoreKeys(job, matches, (item) => !isQueue(item), report);`,
+      },
+      {
+        file: 'src/backup/restore/match.ts',
+        find: '(item) => typeOf(item) === type, report',
+        replace: "(item) => typeOf(item) === type && type !== 'list', report",
+      },
+    ],
+  },
+  {
+    id: 'follows-no-password',
+    seed: 17,
+    finding: /The standby still admits/,
+    edits: [
+      {
+        file: 'src/backup/standby/users.ts',
+        find: "left.replace(/ \\d+/, '') === right.replace(/ \\d+/, '')",
+        replace: "left.replace(/ \\d+| #\\S+/g, '') === right.replace(/ \\d+| #\\S+/g, '')",
+      },
+    ],
   },
 ];
 

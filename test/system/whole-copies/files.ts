@@ -1,11 +1,11 @@
 /** The routes through an export and an import, one for each format. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { until } from '../../../src/runtime/testing/cluster.ts';
 import { carriageOf, PATHS, type Path } from '../../../src/transfer/paths.ts';
 import type { Generator } from './generators.ts';
 import {
   atOneMoment,
-  atOwnMoments,
   demandNamed,
   demandRefusal,
   demandSuccess,
@@ -13,7 +13,7 @@ import {
   type Rule,
   ruleOf,
 } from './judge.ts';
-import { BUSY, HOUR_MS, type Item, type Reading } from './reading.ts';
+import { BUSY, type Item, roundDeliveries, SERIALS } from './reading.ts';
 import type { Store } from './store.ts';
 import { AMPLE_BYTES, type Route, type Trial } from './trial.ts';
 
@@ -26,32 +26,14 @@ interface Format {
 
 const ADVICE = /add (--allow-missing) ([\w,-]+)/;
 
-/** No command reads the messages that a stream remembers for idempotent XADD, so only a snapshot has them. */
-const hasProducers = ({ type, value }: Item): boolean =>
+/** No command reads the messages that a stream remembers for idempotent XADD, and no text file has them. */
+export const hasProducers = ({ type, value }: Item): boolean =>
   type === 'stream' && /"pids-tracked",[1-9]/.test(value);
 
 /** Redis 7.2 has no expiry of fields, no released entries and no idempotent XADD. */
 const needsRedis8 = ({ type, value }: Item): boolean =>
   (type === 'hash' && value.includes('{"until":')) ||
   (type === 'stream' && /"(nacked-count|idmp-duration)",[1-9]/.test(value));
-
-/**
- * A text export reads how long a pending entry has been idle, so its time is exact only up to the delay of
- * that reply. The drawn idle times are whole hours, and this rounds them to hours again.
- */
-function roundDeliveries(readings: readonly Reading[]): void {
-  const now = Date.now();
-  const hoursOf = (time: string) => `${Math.round((now - Number(time)) / HOUR_MS)}`;
-  for (const reading of readings) {
-    for (const [label, item] of reading) {
-      if (item.type !== 'stream') continue;
-      reading.set(label, {
-        ...item,
-        value: item.value.replace(/(?<=",)\d+(?=,\d+\])/g, hoursOf),
-      });
-    }
-  }
-}
 
 /** An export that cannot read all keys must fail, and must leave the earlier file. */
 async function exportAsReader(trial: Trial, { site }: Store, file: string): Promise<void> {
@@ -89,6 +71,37 @@ async function exportAll(trial: Trial, source: Store, rule: Rule, [file, ...flag
   return { reading, moments: moments.slice(-1) };
 }
 
+/** An export that a flush hits has all keys or none. Otherwise it must fail, and leave the earlier file. */
+async function exportDuringFlush(trial: Trial, source: Store, name: string): Promise<void> {
+  const { client, nodes } = source.site;
+  await client.call('FLUSHALL');
+  source.forgetPops();
+  await Promise.all(SERIALS.map((n) => client.call(`SET spread:${n} ${n}`)));
+  const file = trial.pathOf(name);
+  writeFileSync(file, 'earlier');
+  const flags = trial.choices.pick([[], ['--prefix=spread:']]);
+  const accepted = '--allow-missing=etcd-keys,indexes,search-indexes';
+  const run = trial.start('export', file, ...flags, accepted, '--nodes', nodes);
+  const leastBytes = trial.choices.pick([0, 100]);
+  const hasBegun = (it: string): boolean =>
+    it.startsWith(`${name}.partial`) &&
+    (statSync(trial.pathOf(it), { throwIfNoEntry: false })?.size ?? 0) >= leastBytes;
+  await until(() => run.status !== null || readdirSync(trial.pathOf('')).some(hasBegun));
+  await client.call('FLUSHALL');
+  await run.ended;
+  const text = readFileSync(file, 'latin1');
+  if (run.status !== 0) {
+    demandRefusal(run, /flush/);
+    assert(text === 'earlier', 'An export that a flush has hit has replaced a whole one.');
+    return;
+  }
+  const keys = text.split('spread:').length - 1;
+  assert(
+    keys === 0 || keys === SERIALS.length,
+    `The status was 0, but a flush has left ${keys} of ${SERIALS.length} keys in the file of ${run.line}`,
+  );
+}
+
 async function importAll(trial: Trial, file: string, misfits: readonly Item[]): Promise<Store> {
   const { target, isCramped } = await trial.openTarget();
   const words = ['import', file, '--to', target.site.nodes];
@@ -101,7 +114,8 @@ async function importAll(trial: Trial, file: string, misfits: readonly Item[]): 
     trial.notes.limits.add('an index that the groups cannot hold');
     words.push('--allow-missing', 'search-indexes');
   }
-  const run = await trial.kv(...words);
+  await trial.limit(target, 'maxmemory-policy allkeys-lru');
+  const run = await trial.withRoom(target, words, () => target.site.client.call('FLUSHALL'));
   // A file does not tell that an index was waiting for room in its source too, so the import names it.
   if (run.status !== 0 && trial.notes.limits.has('an index whose build waits for room')) {
     demandRefusal(run, /search index \S+ is built only in part/);
@@ -145,14 +159,13 @@ function routeOf({ name, file: fileName, holds }: Format): Route {
     const misfits = exported.filter((it) => it.type !== 'match' && trial.isMisfit(it));
     const target = await importAll(trial, file, misfits);
     const rule = ruleOf(path, (it) => isLost(it) || trial.isMisfit(it));
-    // Only an RDB file comes from snapshots.
-    const choose = name === 'rdb' ? atOneMoment : atOwnMoments;
     await trial.compare(target, rule, (copy) => {
       if (name === 'lines') roundDeliveries([reading, ...moments, copy]);
-      return choose(reading, moments, copy, rule);
+      return atOneMoment(reading, moments, copy, rule);
     });
+    if (trial.hazards.flush) await exportDuringFlush(trial, source, fileName);
   }
-  return { name, lacks, run };
+  return { name, lacks, hazards: ['limit', 'lock', 'flush'], run };
 }
 
 export const LINES = routeOf({ name: 'lines', file: 'keys.jsonl', holds: () => true });

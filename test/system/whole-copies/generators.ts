@@ -9,6 +9,7 @@ import { COMMAND } from '../../../src/core/commands/row.ts';
 import type { Feature } from '../../../src/core/features/feature.ts';
 import { Refused, type Words } from './client.ts';
 import { PAGE, TERMS_MAX } from './edits.ts';
+import { passwordOf } from './hazards.ts';
 import { ALIASES, SCRIPTS, SERIALS, SETTINGS } from './reading.ts';
 import { FAR, type Pen } from './store.ts';
 
@@ -185,8 +186,7 @@ function changeUser(pen: Pen): Promise<unknown> {
     '-get',
     'resetkeys',
   ];
-  // This is the form that ACL LIST shows. Hashing a password would cost more than the rest of the seed.
-  const password = `#$scrypt$ln=15,r=8,p=3$${'A'.repeat(22)}$${stream.below(10)}${'A'.repeat(42)}`;
+  const password = passwordOf(stream.below(10));
   if (stream.permille(200)) return pen.send(['ACL', 'DELUSER', name]);
   return pen.send([
     'ACL',

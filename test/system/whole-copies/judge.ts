@@ -134,21 +134,3 @@ export function atOneMoment(
   const nearest = moments[distances.indexOf(Math.min(...distances))]!;
   return new Map([...only(source, (it) => !isBusy(it)), ...nearest]);
 }
-
-/** The same for a path that reads each key at a moment of its own. */
-export function atOwnMoments(
-  source: Reading,
-  moments: readonly Reading[],
-  target: Reading,
-  rule: Rule,
-): Reading {
-  const expected = only(source, (it) => !isBusy(it));
-  for (const label of new Set(moments.flatMap((it) => [...it.keys()]))) {
-    const versions = moments.map((it) => it.get(label));
-    const fits = (it?: Item) =>
-      it?.value === target.get(label)?.value || (it && rule(it) === 'gap');
-    const version = versions.at(versions.findIndex(fits));
-    if (version !== undefined) expected.set(label, version);
-  }
-  return expected;
-}

@@ -79,6 +79,9 @@ async function readKey(client: Client, database: number, key: string) {
   const replies = await Promise.all(reads(key).map((words) => client.call(words)));
   let value: unknown = replies;
   if (type === 'set') value = sorted(replies[0] as Reply[]);
+  // Redis keeps a score of −0 in a large set. It equals 0.
+  if (type === 'zset')
+    value = pairsOf(replies[0]).map(([member, score]) => [member, score === '-0' ? '0' : score]);
   if (type === 'stream') value = withoutUnkept(replies);
   if (type === 'lease') {
     // A lease runs on the clock of its cluster, so a copy starts its remaining time a little later.
@@ -210,13 +213,20 @@ export async function readIndexes(client: Client): Promise<Reading> {
   return reading;
 }
 
+export async function readLibraries(client: Client): Promise<Reading> {
+  const reading: Reading = new Map();
+  const add = addingTo(reading);
+  for (const library of (await client.call<Reply[]>('FUNCTION LIST WITHCODE')).map(fieldsOf))
+    add('functions', 'library', `${library.get('library_name')}`, library.get('library_code'));
+  return reading;
+}
+
 export async function readAll(client: Client): Promise<Reading> {
   const reading = new Map([...(await readKeys(client)), ...(await readIndexes(client))]);
   const add = addingTo(reading);
   for (const [label, match] of await readSearch(client, add)) reading.set(label, match);
   await readEtcd(client, add);
-  for (const library of (await client.call<Reply[]>('FUNCTION LIST WITHCODE')).map(fieldsOf))
-    add('functions', 'library', `${library.get('library_name')}`, library.get('library_code'));
+  for (const [label, library] of await readLibraries(client)) reading.set(label, library);
   const digests = SCRIPTS.map((it) => createHash('sha1').update(it, 'latin1').digest('hex'));
   for (const [at, exists] of (
     await client.call<Reply[]>(['SCRIPT', 'EXISTS', ...digests])
@@ -227,4 +237,22 @@ export async function readAll(client: Client): Promise<Reading> {
   for (const [name, value] of pairsOf(await client.call(['CONFIG', 'GET', ...COPIED_SETTINGS])))
     add('settings', 'setting', name, value);
   return reading;
+}
+
+/**
+ * An import sets how long a pending entry has been idle, so its time is exact only up to the delay of
+ * that request. The drawn idle times are whole hours, and this rounds them to hours again.
+ */
+export function roundDeliveries(readings: readonly Reading[]): void {
+  const now = Date.now();
+  const hoursOf = (time: string) => `${Math.round((now - Number(time)) / HOUR_MS)}`;
+  for (const reading of readings) {
+    for (const [label, item] of reading) {
+      if (item.type !== 'stream') continue;
+      reading.set(label, {
+        ...item,
+        value: item.value.replace(/(?<=",)\d+(?=,\d+\])/g, hoursOf),
+      });
+    }
+  }
 }

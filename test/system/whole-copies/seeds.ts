@@ -5,20 +5,25 @@ import { BACKUP, MOMENT, UNDO } from './backups.ts';
 import { CONTENTS, Coverage, LIMITS } from './coverage.ts';
 import { CSV, LINES, RDB } from './files.ts';
 import { GENERATORS } from './generators.ts';
+import { HAZARD_NAMES, namesIn } from './hazards.ts';
+import { FROM_REDIS, FROM_REPLICA } from './redis.ts';
 import { GOING_BACK, PROMOTION, SWITCH_OVER } from './standbys.ts';
-import { type Mix, Trial, type TrialPlan } from './trial.ts';
+import { generatorsOf, type Mix, Trial, type TrialPlan } from './trial.ts';
 
-export const ROUTES = [BACKUP, MOMENT, UNDO, LINES, CSV, RDB, SWITCH_OVER, PROMOTION, GOING_BACK];
+// biome-ignore format: a table
+export const ROUTES = [
+  BACKUP, MOMENT, UNDO, LINES, CSV, RDB, SWITCH_OVER, PROMOTION, GOING_BACK, FROM_REDIS, FROM_REPLICA,
+];
 /** So many seeds in a row take each route into one group and into several. */
 const ROUND_SEEDS = 2 * ROUTES.length;
 const MIXES: readonly Mix[] = ['all', 'some', 'carried', 'some'];
 /** From this number of seeds on, a run must reach every limit. */
 export const THOROUGH_SEEDS = 2 * MIXES.length * ROUND_SEEDS;
-/** With all features: a backup, an undo, JSON lines, a promotion, and going back with its switch-over. */
-export const QUICK_SEEDS = [0, 2, 3, 7, 8];
+/** With all features: a backup, an undo, JSON lines, a promotion, going back, and a cut-over from Redis. */
+export const QUICK_SEEDS = [0, 2, 3, 7, 52, 64];
 
 /** The seed's number decides the route and the mix, so that any run of seeds covers them evenly. */
-const planOf = (seed: number): TrialPlan => ({
+export const planOf = (seed: number): TrialPlan => ({
   seed,
   route: ROUTES[seed % ROUTES.length]!,
   isIntoSeveral: seed % 2 === 1,
@@ -46,7 +51,9 @@ async function runSeed(seed: number, coverage: Coverage): Promise<boolean> {
     () => null,
     (error: Error) => error,
   );
-  const facts = `${plan.mix} features${trial.isTight ? ', a full quota' : ''}${plan.isCold ? ', cold' : ''}`;
+  const hazards = namesIn(trial.hazards);
+  const states = [trial.isTight ? 'a full quota' : [], plan.isCold ? 'cold' : []];
+  const facts = [`${plan.mix} features`, ...states, hazards].flat().join(', ');
   const { user, system } = process.cpuUsage(before);
   const ofTools = trial.runs.reduce((sum, it) => sum + it.cpuMicros, 0);
   const [here, there] = [user + system, ofTools].map((it) => (it / 1e6).toFixed(1));
@@ -62,7 +69,7 @@ async function runSeed(seed: number, coverage: Coverage): Promise<boolean> {
   } else {
     const cell = cellOf(plan);
     if (trial.runs.some((it) => it.coldReads > 0)) notes.limits.add('values in scratch files');
-    coverage.add([cell, ...notes.limits, ...trial.contents]);
+    coverage.add([cell, ...hazards, ...notes.limits, ...trial.contents]);
     coverage.add([...notes.features].flatMap((it) => [`the feature ${it}`, `${cell} with ${it}`]));
   }
   await trial.close();
@@ -74,17 +81,20 @@ function demandCoverage(coverage: Coverage, seeds: number): void {
   const crossed = plans.flatMap((plan) => {
     // Such a plan's source has one group too, and so refuses the settings of groups.
     const hasOneGroup = plan.route.isInPlace && !plan.isIntoSeveral;
-    const possible = GENERATORS.filter(({ name }) => !hasOneGroup || name !== 'cluster');
+    const possible = generatorsOf(plan.route).filter(
+      ({ name }) => !hasOneGroup || name !== 'cluster',
+    );
     return possible.map(({ name }) => `${cellOf(plan)} with ${name}`);
   });
+  const limits = [...LIMITS, ...HAZARD_NAMES];
   const features = GENERATORS.map(({ name }) => `the feature ${name}`);
   const wanted = [...features, ...CONTENTS];
   if (seeds >= THOROUGH_SEEDS) {
     const least = Math.min(...crossed.map((it) => coverage.countOf(it)));
     console.log(`Each route and kind of target had each feature at least ${least} times.`);
-    wanted.push(...crossed, ...LIMITS);
+    wanted.push(...crossed, ...limits);
   }
-  console.log(`Reached: ${LIMITS.map((it) => `${it} ${coverage.countOf(it)}`).join(', ')}.`);
+  console.log(`Reached: ${limits.map((it) => `${it} ${coverage.countOf(it)}`).join(', ')}.`);
   const missed = wanted.filter((it) => coverage.countOf(it) === 0);
   assert(missed.length === 0, `No seed has reached: ${missed.join('; ')}.`);
 }

@@ -2,6 +2,7 @@
 
 import { ANONYMOUS } from '../../../src/client/access.ts';
 import { logicalBytes } from '../../../src/core/engine/totals.ts';
+import { evictionOf } from '../../../src/core/features/eviction/public.ts';
 import { followRecordOf } from '../../../src/core/features/follow/fence.ts';
 import { heldElements } from '../../../src/core/features/redelivery/draft-pops.ts';
 import { isFormed } from '../../../src/core/raft/configurations.ts';
@@ -15,7 +16,7 @@ import {
 } from '../../../src/runtime/testing/cluster.ts';
 import { Fence } from '../../../src/transfer/follow/fence.ts';
 import { randomName } from '../../../src/transfer/switch-over/drive.ts';
-import { Client } from './client.ts';
+import { Client, Refused } from './client.ts';
 import { COLD_BYTES_MIN } from './edits.ts';
 
 /**
@@ -26,6 +27,9 @@ import { COLD_BYTES_MIN } from './edits.ts';
 export type Layout = 'one' | 'home' | 'spread';
 
 const SPREAD_PREFIXES = 'cache: spread:';
+/** A site has served for a while when its keys have stayed for so many rounds of writes. */
+const STILL_ROUNDS = 3;
+const PROBES = ['probe', ...Array.from({ length: 8 }, (_, n) => `spread:probe:${n}`)];
 
 export interface SitePlan {
   readonly layout: Layout;
@@ -104,6 +108,24 @@ export class Site {
   /** The number of values that lie only on disk. */
   get coldValues(): number {
     return this.#stores.reduce((sum, { slab }) => sum + slab.cold.stubs, 0);
+  }
+
+  /**
+   * Writes and deletes keys in all groups, until the site has counted its cache and evicts no more.
+   * Returns the refusal of a write, or null.
+   */
+  async serve(): Promise<Refused | null> {
+    let refusal: Refused | null = null;
+    let [evicted, still] = [-1, 0];
+    await until(async () => {
+      const replies = await this.client.offer(PROBES.flatMap((it) => [`SET ${it} 1`, `DEL ${it}`]));
+      refusal ??= replies.find((it) => it instanceof Refused) ?? null;
+      const now = await this.client.figure('stats', 'evicted_keys');
+      const isCounting = this.#stores.some((it) => evictionOf(it)?.census.isAwaited);
+      [evicted, still] = [now, now === evicted && !isCounting ? still + 1 : 0];
+      return still === STILL_ROUNDS;
+    });
+    return refusal;
   }
 
   /** Returns a test of whether a standby has all that this site has applied by now. */

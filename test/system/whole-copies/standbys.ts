@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../src/runtime/testing/cluster.ts';
 import { PATHS } from '../../../src/transfer/paths.ts';
+import { addSharedUser, demandSameUser } from './hazards.ts';
 import { atOneMoment, demandNamed, demandRefusal, demandSuccess, gapsIn, ruleOf } from './judge.ts';
 import { keyLabel, type Reading, readIndexes } from './reading.ts';
 import type { Run } from './shell.ts';
@@ -79,21 +80,25 @@ async function removeObstacles(trial: Trial, pair: Pair, isCramped: boolean): Pr
 
 /** Returns a standby that has caught up. Some have seen a flush, and some have missed a part of the log. */
 async function setUp(trial: Trial): Promise<Pair & { readonly importer: Run }> {
-  const event = trial.choices.pick(['none', 'none', 'flush', 'absence']);
-  const source = await trial.openSource(event === 'absence');
+  const isAway = trial.choices.permille(250);
+  const source = await trial.openSource(isAway);
   await trial.draw(source);
   const { target, isCramped } = await trial.openTarget();
   const pair = { source, target };
   await removeObstacles(trial, pair, isCramped);
+  await trial.limit(target);
+  if (trial.hazards.user) await addSharedUser(target.site);
+  trial.startWorker(target);
   let importer = await follow(trial, pair);
-  if (event === 'flush') {
+  if (trial.hazards.flush) {
     await source.site.client.call('FLUSHALL');
     source.forgetPops();
     await trial.fill(source);
   }
-  if (event === 'absence') {
+  if (isAway) {
     await target.site.lockOutImporter();
     await importer.ended;
+    await trial.changeUser(source);
     await trial.load(source)();
     // A backup takes a snapshot of each group, which drops its log.
     await trial.succeed(
@@ -106,15 +111,17 @@ async function setUp(trial: Trial): Promise<Pair & { readonly importer: Run }> {
     importer = await follow(trial, pair);
     if (importer.text.includes('keys that have changed'))
       trial.notes.limits.add('a log that the importer has missed');
-  }
+  } else await trial.changeUser(source);
   await demandFollowing(importer, pair);
+  if (trial.hazards.user) await demandSameUser(source.site, target.site);
   return { ...pair, importer };
 }
 
 /** The writers go on until the source refuses them, and each write that it has taken must arrive. */
 async function switchOver(trial: Trial, pair: Pair, importer: Run): Promise<Reading> {
   await trial.succeed(...standby('compare', pair));
-  await trial.whileBusy(pair.source, () => trial.succeed(...standby('switch-over', pair)));
+  const switching = () => trial.withRoom(pair.target, standby('switch-over', pair));
+  demandSuccess((await trial.whileBusy(pair.source, switching)).result);
   demandSuccess(await importer.ended);
   const reading = await trial.read(pair.source);
   await pair.target.site.untilPopsReturned();
@@ -125,23 +132,32 @@ async function switchOver(trial: Trial, pair: Pair, importer: Run): Promise<Read
 async function promote(trial: Trial, pair: Pair, importer: Run, isSourceGone: boolean) {
   const reading = await trial.read(pair.source);
   await demandFollowing(importer, pair);
-  const forced = () => trial.succeed(...standby('promote', pair, '--force'));
+  let mayEvict = false;
+  // A promotion must not stop for lack of room, so it names that as a gap.
+  const open = async (...flags: string[]): Promise<void> => {
+    const run = await trial.kv(...standby('promote', pair, ...flags));
+    mayEvict = run.status !== 0 && trial.hazards.limit !== null;
+    if (mayEvict) demandRefusal(run, /(evicts keys|refuses new data) as soon as it is open/);
+    else demandSuccess(run);
+  };
   const { moments } = await trial.whileBusy<unknown>(
     pair.source,
-    isSourceGone ? () => sleep(80) : forced,
+    isSourceGone ? () => sleep(80) : () => open('--force'),
   );
   if (isSourceGone) {
     await pair.source.site.close();
-    await trial.succeed(...standby('promote', pair));
+    await open();
   }
   demandSuccess(await importer.ended);
   await pair.target.site.untilPopsReturned();
-  const rule = ruleOf(PATHS.promotion);
+  if (mayEvict) await pair.target.site.client.call('CONFIG SET maxmemory 0');
+  const rule = ruleOf(PATHS.promotion, ({ name }) => mayEvict && name.startsWith('cache:'));
   return trial.compare(pair.target, rule, (copy) => atOneMoment(reading, moments, copy, rule));
 }
 
 export const SWITCH_OVER: Route = {
   name: 'switch-over',
+  hazards: ['limit', 'worker', 'lock', 'user', 'flush'],
   async run(trial) {
     const { importer, ...pair } = await setUp(trial);
     await switchOver(trial, pair, importer);
@@ -150,6 +166,7 @@ export const SWITCH_OVER: Route = {
 
 export const PROMOTION: Route = {
   name: 'promotion',
+  hazards: ['limit', 'worker', 'lock', 'user', 'flush'],
   async run(trial) {
     const { importer, ...pair } = await setUp(trial);
     await promote(trial, pair, importer, trial.choices.permille(700));
@@ -180,6 +197,7 @@ function demandSaved(file: string, old: Reading, copied: Reading): void {
 
 export const GOING_BACK: Route = {
   name: 'going-back',
+  hazards: ['worker', 'lock', 'user', 'flush'],
   async run(trial) {
     const { importer, ...pair } = await setUp(trial);
     const [old, active] = [pair.source, pair.target];

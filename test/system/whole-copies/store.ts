@@ -39,8 +39,11 @@ interface Queue {
   readonly workers: Client[];
 }
 
-export class Store {
-  readonly site: Site;
+/** What the generators need of a server. A Redis has it too. */
+export type Host = Pick<Site, 'client' | 'layout' | 'groups'>;
+
+export class Store<Server extends Host = Site> {
+  readonly site: Server;
   readonly notes: Notes;
   /** Whether the quota is full, or will be. Eviction would then go on by itself. */
   readonly isTight: boolean;
@@ -48,7 +51,7 @@ export class Store {
   ownIndexes: Reading = new Map();
   readonly #queues = new Map<string, Queue>();
 
-  constructor(site: Site, notes: Notes, isTight: boolean) {
+  constructor(site: Server, notes: Notes, isTight: boolean) {
     this.site = site;
     this.notes = notes;
     this.isTight = isTight;
@@ -104,13 +107,13 @@ export class Store {
 
 /** What one generator writes with. */
 export class Pen {
-  readonly store: Store;
+  readonly store: Store<Host>;
   readonly stream: Stream;
   /** The tags of the keys that it may write. */
   readonly tags: readonly string[];
   readonly #feature: string;
 
-  constructor(store: Store, stream: Stream, feature: string, tags: readonly string[]) {
+  constructor(store: Store<Host>, stream: Stream, feature: string, tags: readonly string[]) {
     this.store = store;
     this.stream = stream;
     this.tags = tags;

@@ -1,4 +1,5 @@
 /** One seed: its draws, its sites, its writers and the commands that it has run. */
+import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,11 +16,21 @@ import {
   PREFIXLESS_INDEX,
   UNTAGGED_INDEX,
 } from './generators.ts';
-import { demandEqual, demandSuccess, type Rule } from './judge.ts';
+import {
+  addHazards,
+  addSharedUser,
+  demandLocked,
+  drawHazards,
+  type Hazards,
+  TARGET_LIMITS,
+  USER_CHANGES,
+  Worker,
+} from './hazards.ts';
+import { demandEqual, demandRefusal, demandSuccess, type Rule } from './judge.ts';
 import { BUSY, type Item, type Reading, readKeys, SERIALS } from './reading.ts';
 import { killCommands, type Run, start } from './shell.ts';
 import { type Layout, Site } from './site.ts';
-import { type Notes, Pen, SETTLE_MS, Store } from './store.ts';
+import { type Host, type Notes, Pen, SETTLE_MS, Store } from './store.ts';
 
 export interface Route {
   readonly name: string;
@@ -27,6 +38,10 @@ export interface Route {
   readonly lacks?: (generator: Generator) => boolean;
   /** Whether the route's target is its source. */
   readonly isInPlace?: true;
+  /** The names of the only generators that its source has. Such a source is no cluster. */
+  readonly features?: readonly string[];
+  /** The hazards that its seeds draw. */
+  readonly hazards: readonly (keyof Hazards)[];
   run(trial: Trial): Promise<void>;
 }
 
@@ -58,6 +73,10 @@ const CRAMPED_BYTES = 32 * 1024;
  */
 const TIGHT_BYTES_MIN = 1024 * 1024;
 export const AMPLE_BYTES = 64 * 1024 * 1024;
+const AMPLE_CACHE = TARGET_LIMITS['an ample cache-size'];
+
+export const generatorsOf = ({ features }: Route): Generator[] =>
+  GENERATORS.filter(({ name }) => features?.includes(name) ?? true);
 
 export class Trial {
   readonly plan: TrialPlan;
@@ -71,11 +90,16 @@ export class Trial {
   readonly layouts: { readonly source: Layout; readonly target: Layout };
   /** Whether the source's quota is full. */
   readonly isTight: boolean;
+  readonly hazards: Hazards;
   readonly #streams: Streams;
   readonly #folder = mkdtempSync(join(tmpdir(), 'apex-kv-copies-'));
   readonly #stores: Store[] = [];
   #quotaBytes = AMPLE_BYTES;
   #isClosed = false;
+  /** Whether the target has a limit that its cached keys exceed. */
+  #isSmall = false;
+  #worker: Worker | null = null;
+  #lockToken: string | null = null;
   /** Numbers the streams of the writers, because each takes as many draws as its time allows. */
   #writers = 0;
 
@@ -86,9 +110,12 @@ export class Trial {
     this.choices = this.#streams.stream('choices');
     const target = plan.isIntoSeveral ? this.choices.pick(['home', 'spread'] as const) : 'one';
     const source = this.choices.pick(['one', 'one', target, target, 'home', 'spread'] as const);
-    this.layouts = { source: route.isInPlace ? target : source, target };
-    this.isTight = this.choices.permille(300);
-    this.generators = GENERATORS.filter((it) =>
+    this.layouts = { source: route.isInPlace ? target : route.features ? 'one' : source, target };
+    this.isTight = this.choices.permille(300) && !route.features;
+    // A full source would refuse the writes of the other hazards.
+    const possible = route.hazards.filter((it) => !this.isTight || it === 'flush');
+    this.hazards = drawHazards(this.#streams.stream('hazards'), possible);
+    this.generators = generatorsOf(route).filter((it) =>
       mix === 'some' ? this.choices.permille(750) : mix === 'all' || !route.lacks?.(it),
     );
   }
@@ -140,7 +167,7 @@ export class Trial {
 
   /** Opens the target. Now and then it has too little room, which the result tells. */
   async openTarget(quotaBytes: number | null = this.enoughBytes) {
-    const isCramped = this.choices.permille(120);
+    const isCramped = this.choices.permille(120) && this.hazards.limit === null;
     const target = await this.#open(
       this.layouts.target,
       isCramped ? CRAMPED_BYTES : quotaBytes,
@@ -152,6 +179,39 @@ export class Trial {
 
   async setQuota({ site }: Store, bytes: number): Promise<void> {
     await this.succeed('config', 'set', 'quota', `${bytes}`, '--nodes', site.nodes);
+  }
+
+  /** Gives the target the drawn limit. `policy` is for a path that brings no settings. */
+  async limit({ site }: Store, policy?: string): Promise<void> {
+    const { limit } = this.hazards;
+    if (limit === null) return;
+    await site.client.call(['CONFIG SET', TARGET_LIMITS[limit], policy ?? []].flat().join(' '));
+    this.#isSmall = TARGET_LIMITS[limit] !== AMPLE_CACHE;
+  }
+
+  /**
+   * Runs a command, which may refuse a target with a small limit. It then follows the advice, calls
+   * `prepare`, and runs the command again. After a status of 0, the comparison shows whether the keys stay.
+   */
+  async withRoom({ site }: Store, words: readonly string[], prepare?: () => Promise<unknown>) {
+    const run = await this.kv(...words);
+    if (run.status === 0 || !this.#isSmall) return run;
+    demandRefusal(run, /evict|maxmemory/);
+    this.notes.limits.add('a refusal of a target that would evict');
+    const advice = [...run.text.matchAll(/`kv (config set [\w-]+ \w+)/g)];
+    for (const [, line] of advice) await this.succeed(...line!.split(' '), '--nodes', site.nodes);
+    // A tool that has written into an open cluster knows no size.
+    if (advice.length === 0) await site.client.call(`CONFIG SET maxmemory 0 ${AMPLE_CACHE}`);
+    await prepare?.();
+    return await this.kv(...words);
+  }
+
+  startWorker({ site }: Store): void {
+    if (this.hazards.worker) this.#worker ??= new Worker(site);
+  }
+
+  async changeUser({ site }: Store): Promise<void> {
+    if (this.hazards.user) await site.client.call(USER_CHANGES[this.hazards.user]);
   }
 
   /** Whether an item is a search index that would cover other keys in the target's groups. */
@@ -170,7 +230,7 @@ export class Trial {
   }
 
   /** Writes what each store with the seed's features has. */
-  async fill(store: Store): Promise<void> {
+  async fill(store: Store<Host>): Promise<void> {
     const stream = this.#newStream();
     const penOf = ({ name }: Generator) => new Pen(store, stream.fork(), name, TAGS);
     const plain = SERIALS.slice(0, 2 * PAGE).map((n) => `SET spread:${n} ${n}`);
@@ -181,10 +241,19 @@ export class Trial {
       const drawn = Array.from({ length: 40 }, () => stream.pick(steppers));
       await Promise.all(drawn.map((it) => it.step!(penOf(it))));
     }
+    this.#lockToken = await addHazards(store.site, this.hazards);
   }
 
   /** Draws the source's store, up to its quota if the seed is tight. */
   async draw(source: Store): Promise<void> {
+    const { limit, user } = this.hazards;
+    // Without a size, the cache of a cold node has no room, and loses its keys at any time.
+    if (this.plan.isCold) await source.site.client.call(`CONFIG SET ${AMPLE_CACHE}`);
+    if (limit)
+      await source.site.client.call(
+        'CONFIG SET maxmemory-prefixes cache: maxmemory-policy allkeys-lru',
+      );
+    if (user) await addSharedUser(source.site);
     await this.fill(source);
     if (this.plan.isCold) {
       await until(() => source.site.coldValues > 0);
@@ -231,7 +300,7 @@ export class Trial {
   }
 
   /** Writes with all of the seed's generators, until the result is called. */
-  load(store: Store): () => Promise<void> {
+  load(store: Store<Host>): () => Promise<void> {
     const stream = this.#newStream();
     const penOf = ({ name }: Generator) => new Pen(store, stream.fork(), name, TAGS);
     const steppers = this.generators.filter(({ step }) => step !== null);
@@ -279,11 +348,17 @@ export class Trial {
     return reading;
   }
 
-  /** `expected` gets the target's reading, and returns that of the source. */
+  /** Lets the target serve, and compares it. `expected` gets its reading, and returns that of the source. */
   async compare(target: Store, rule: Rule, expected: (copy: Reading) => Reading): Promise<Reading> {
+    await this.#worker?.finish();
+    const refusal = await target.site.serve();
+    assert(!refusal || this.isTight, `The status was 0, but a write got ${refusal?.text}`);
     const copy = await target.read();
     const own = [...target.ownIndexes].filter(([label]) => copy.has(label));
     demandEqual(new Map([...own, ...expected(copy)]), copy, rule);
+    if (this.#lockToken !== null) await demandLocked(target.site, this.#lockToken, rule);
+    // A way back starts from what this copy has made of them.
+    [this.#worker, this.#lockToken] = [null, null];
     return copy;
   }
 

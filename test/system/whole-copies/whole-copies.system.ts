@@ -2,7 +2,8 @@
  * One property for all tools that copy a cluster: status 0 means that the copy is whole (judge.ts).
  *
  * A seed draws a store from the features of apply's list, and sends it down one route while clients
- * write. The nodes run in this process, and both they and the tools have small limits (edits.ts).
+ * write. It also draws the target's limits and what users do meanwhile (hazards.ts).
+ * The nodes run in this process, and both they and the tools have small limits (edits.ts).
  * A seed repeats its store and its choices, but not the moments at which its writes meet the tools.
  *
  * - APEX_TEST_SEED runs that seed alone.
@@ -25,9 +26,7 @@ const { APEX_TEST_SEED, APEX_TEST_SEEDS } = process.env;
 enableCompileCache();
 // The edits must be in place before the product's modules load.
 loadEdits();
-const { demandGenerators, QUICK_SEEDS, ROUTES, runSeeds, THOROUGH_SEEDS } = await import(
-  './seeds.ts'
-);
+const { demandGenerators, QUICK_SEEDS, runSeeds, THOROUGH_SEEDS } = await import('./seeds.ts');
 
 systemTest('generators: every feature has one', async () => demandGenerators());
 
@@ -46,11 +45,10 @@ systemTest('property: status 0 means that the copy is whole', async ({ defer }) 
   await runSeeds(Array.from({ length }, (_, at) => first + at));
 });
 
-for (const { id, route, finding } of COPY_MUTANTS) {
+for (const { id, seed, finding } of COPY_MUTANTS) {
   systemTest(
     `mutants: ${id} is caught`,
     async (fixture) => {
-      const seed = ROUTES.findIndex(({ name }) => name === route);
       const one = { APEX_TEST_SIZE: 'short', APEX_TEST_SEED: `${seed}`, APEX_TEST_SEEDS: '1' };
       const env = { ...one, APEX_TEST_MUTANT: id, NODE_TEST_CONTEXT: undefined };
       const started = fixture.start([process.execPath, '--test-force-exit', import.meta.filename], {

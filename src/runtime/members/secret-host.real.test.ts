@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import type { Login } from '../../client/access.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
@@ -195,7 +195,8 @@ test('the secret is required once a caller without a login may not change users'
   await untilRequired(true);
 });
 
-test('a member that starts after the raise of older data gets the secret without a login', async () => {
+/** Raises a secured cluster of level 7 while node 3 is down. */
+async function raiseWithoutThird(): Promise<void> {
   await boot({ level: 7 });
   await run(`ACL SETUSER default >${DEFAULT.password}`);
   for (const id of IDS) await stop(id);
@@ -205,9 +206,23 @@ test('a member that starts after the raise of older data gets the secret without
   for (const id of [1, 2]) await start(id);
   await untilReady([1, 2]);
   await run('SET key value', DEFAULT.password);
+}
+
+test('a member that starts after the raise of older data gets the secret without a login', async () => {
+  await raiseWithoutThird();
   await start(3);
   await untilReady();
   await untilRequired(true);
+});
+
+test('a member that stays away after the raise of older data delays the secret only for a minute', async () => {
+  await raiseWithoutThird();
+  const now = performance.now.bind(performance);
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000);
+  onTestFinished(() => clock.mockRestore());
+  await untilRequired(true);
+  await start(3, { logins: [DEFAULT] });
+  await untilReady();
 });
 
 test.each(NETS)('on the %s net a restarted node hears no stranger, even alone', async (net) => {

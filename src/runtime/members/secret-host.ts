@@ -6,7 +6,7 @@
  * 2. It is required from `SINCE.peerSecret` on, while a caller without a login is no admin. Only a
  *    node that has caught up stops requiring it. One that has not also starts when a peer does,
  *    but not before it belongs to a cluster, since it may yet form one with other empty nodes.
- *    Older data comes without a secret, so a node that raises it waits until each member has proved one.
+ *    Older data comes without a secret, so a node that raises it first gives late members a minute to get one.
  * 3. A node gives it for a node's certificate, and for the login of an admin.
  * 4. It also gives it to a process that it has seen at a member's address while it formed the cluster,
  *    or while it had caught up and did not require the secret. So no running member is too late.
@@ -50,13 +50,16 @@ const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 1000;
 /** The pause after a login has failed, which the peer logs. */
 const LOGIN_PAUSE_MS = 4000;
+/** After a raise of older data, a member that has not proved the secret delays its enforcement at most this long. */
+const RAISE_GRACE_MS = 60_000;
 
 const REMEDY =
   "Start it with an admin's current login in --join-user and --join-password-file, or copy " +
   `the file ${SECRET_FILE} from a member's data directory into its own and restart it`;
 
 interface Parts {
-  readonly node: LevelView & NodeFacts<'cluster' | 'initialMembers' | 'oldLevel' | 'userWatch'>;
+  readonly node: LevelView &
+    NodeFacts<'cluster' | 'initialMembers' | 'now' | 'oldLevel' | 'userWatch'>;
   readonly secret: PeerSecret;
   readonly peers: Pick<DaemonNet['peers'], 'links' | 'seeds'>;
   readonly access: Pick<AccessHost, 'logIn' | 'refused'>;
@@ -80,8 +83,7 @@ export class SecretHost {
   /** Rule 4 admits the processes that the links show now. */
   #isEntitling = false;
   #hasBeenCurrent = false;
-  /** This process has raised older data, and some member has not proved the secret yet. */
-  #awaitsProofs = false;
+  #graceEndsAt = Number.NEGATIVE_INFINITY;
   /** A peer that has proved the secret requires it. */
   #isRequiredByPeer = false;
   #saved: Uint8Array | null;
@@ -105,10 +107,10 @@ export class SecretHost {
     if (secret.value === null && (isForming || this.#leadsWithoutSecret()))
       this.#set(randomBytes(SECRET_BYTES), secret.isRequired);
     const { anonymous } = node.connections.logins.users;
-    this.#awaitsProofs ||= node.oldLevel.isRaising && !secret.isRequired;
-    this.#awaitsProofs &&= peers.links.some(({ proof }) => proof !== 'proved');
-    const hasLevel = leastLevel(node) >= SINCE.peerSecret && !this.#awaitsProofs;
-    const isSecured = !isAdmin(anonymous) && hasLevel;
+    if (node.oldLevel.isRaising) this.#graceEndsAt = node.now + RAISE_GRACE_MS;
+    const mayWait = node.now < this.#graceEndsAt && !secret.isRequired;
+    const waits = mayWait && peers.links.some(({ proof }) => proof !== 'proved');
+    const isSecured = !isAdmin(anonymous) && leastLevel(node) >= SINCE.peerSecret && !waits;
     const isTold = this.#isRequiredByPeer && node.cluster !== null;
     const isRequired = isSecured || (!isCurrent && (isTold || secret.isRequired));
     if (isRequired !== secret.isRequired) this.#set(secret.value, isRequired);

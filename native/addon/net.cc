@@ -132,7 +132,6 @@ void ready(uv_poll_t* watcher, int status, int) {
   if (count > 0 || binding.is_ending) call_back(binding, count);
 }
 
-
 // open(config, records, inBytes, orders, outBytes, onBatch, isThreaded) → the poller, or a
 // negative errno
 napi_value open(napi_env env, napi_callback_info info) {

@@ -9,7 +9,7 @@
 
 namespace apex::addon {
 
-// `settings` is a `NativeTlsSettings` (src/runtime/native/tls.ts). 
+// `settings` is a `NativeTlsSettings` (src/runtime/native/tls.ts).
 inline auto context_of(napi_env env, napi_value settings) {
   const auto text = [&](const char* name) { return text_of(env, property(env, settings, name)); };
   return tls::Context::make({{text("cert"), text("key")},

@@ -2,10 +2,9 @@
  * The native operations that write one key. Our libraries send them, old logs hold them, and a Redis
  * client's plain SET, DEL, INCR and APPEND become them. Each pushes exactly one result row.
  *
- * COMPARE_AND_SWAP, INCREMENT and APPEND run as the step of a
- * transaction that does the same (transactions/key-writes.ts). PUT and DELETE never look at the old
- * value, so they work on the table without a draft. Only these two accept a key that holds a collection.
- * The shortcuts for a timed SET, INCREMENT and APPEND store their values with PUT's function, `setOnTable`.
+ * COMPARE_AND_SWAP, INCREMENT and APPEND run as a transaction's step (transactions/key-writes.ts). PUT and
+ * DELETE never look at the old value, so they work on the table without a draft. Only these two accept a key
+ * that holds a collection. The shortcuts for a timed SET, INCREMENT and APPEND use PUT's `setOnTable` too.
  *
  * Native operations differ from steps in these ways, which released feature levels have fixed:
  *

@@ -2,7 +2,7 @@
  * The request with which a node settles its held pops, and the result that it gets.
  *
  * The request goes through the log, often to another node. Released logs hold it as the commands of
- * table.ts, so that stays its encoding. Only this file knows those words and their replies.
+ * table.ts, so that stays its encoding. Only this file reads their replies.
  */
 
 import { encodeCommandList } from '../../commands/payload.ts';

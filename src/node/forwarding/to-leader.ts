@@ -4,7 +4,7 @@ import type { CommonView } from '../common.ts';
 import { isLeading } from '../group.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';
 import { addToBatch } from '../proposals/propose.ts';
-import { isBehind, park } from '../requests/queues.ts';
+import { enqueue, isBehind, park } from '../requests/queues.ts';
 import { OWN_ID } from '../requests/replies.ts';
 import { leaderOf, type Route } from '../route.ts';
 import { Errand } from '../spreading/spread.ts';
@@ -14,11 +14,12 @@ import { holdsPatientRequests, isPatient } from './patience.ts';
 import { isCrowded } from './stream.ts';
 import type { ExecuteView } from './view.ts';
 
-/** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
+/** Unless its connection has a queue: batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
 export function execute(node: ExecuteView, route: Route, request: RoutedRequest): void {
   const { replica, routing } = route;
-  const mustQueue = routing.queues.size > 0 && isBehind(route, request, null);
-  if (mustQueue || isAwaitingOutcomes(route)) park(node, route, request);
+  if (routing.queues.size > 0 && isBehind(route, request, null))
+    enqueue(node, route, request, { reasons: [], resume: null, side: null });
+  else if (isAwaitingOutcomes(route)) park(node, route, request);
   else if (replica !== null && isLeading(replica)) {
     const mustWait = holdsPatientRequests(replica) && mayWait(node, route, request);
     if (mustWait) park(node, route, request);

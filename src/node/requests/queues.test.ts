@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 import { NEVER } from '../../base/units.ts';
 import type { Requester } from '../clients/requester.ts';
 import { type CommonView, Counters } from '../common.ts';
+import { execute } from '../forwarding/to-leader.ts';
+import type { ExecuteView } from '../forwarding/view.ts';
 import { type RoutedRequest, requestOf } from '../group-state/batch.ts';
 import type { Route } from '../route.ts';
 import { enqueue, park, parkFirst, refuseWaiting, resumeQueues } from './queues.ts';
@@ -70,4 +72,14 @@ test('a request that is sent again goes ahead of a later one that waits', () => 
   wait(request(1, 1))();
   parkFirst(node, route, [{ request: request(1, 0), since: node.now }]);
   expect(resume()).toEqual(['1.0', '1.1']);
+});
+
+test('a part of a split request that is only behind another wait neither times out nor overflows', () => {
+  const { node, route, refused, request, wait, resume } = setup();
+  const end = wait(request(1, 0));
+  for (const slot of [1, 2, 3, 4]) execute(node as ExecuteView, route, request(1, slot));
+  refuseWaiting(node, route, { code: 'NO_LEADER', detail: null }, (it) => it.parkedAt !== null);
+  expect(refused).toEqual([]);
+  end();
+  expect(resume()).toEqual(['1.0', '1.1', '1.2', '1.3', '1.4']);
 });

@@ -11,7 +11,13 @@ import { HAS_FIELD_DEADLINES, TYPED } from '../collections/typed-value.ts';
 import type { StoreState } from '../state.ts';
 import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
 import { prefetchKeys } from '../table/prefetch.ts';
-import { HEAD_ONLY, newRecordView, type RecordView, readRecord } from '../table/record.ts';
+import {
+  HEAD_ONLY,
+  isHotString,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../table/record.ts';
 
 /** Whether the record is a collection whose cells lie in pages, where each may be cold by itself. */
 export const hasTrees = ({ isTyped, bytes, valueAt }: RecordView): boolean =>
@@ -74,11 +80,14 @@ export class HotRequests {
     prefetchKeys(table, source, false);
     const hasColdCells = store.tables.some((each) => each.database === PAGES && each.coldBytes > 0);
     for (let key = 0; key < ahead.count; key++) {
-      const exists = table.findRow(source, key);
-      if (exists)
-        readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
-      const mayBeCold = exists && (record.isCold || (hasColdCells && hasTrees(record)));
-      this.#isHot[this.#rows[key]!] = Number(!mayBeCold);
+      const row = this.#rows[key]!;
+      this.#isHot[row] = 1;
+      if (!table.findRow(source, key)) continue;
+      const bytes = slab.bytesAt(table.address);
+      const at = slab.offsetAt(table.address);
+      if (isHotString(bytes, at)) continue;
+      readRecord(bytes, at, record, HEAD_ONLY);
+      if (record.isCold || (hasColdCells && hasTrees(record))) this.#isHot[row] = 0;
     }
     record.bytes = NONE;
     ahead.reset();

@@ -58,6 +58,10 @@ export const STUB = 0xc0_0000;
 export const PLACE_BYTES = 8;
 export const FILE_BITS = 0x3fff_ffff;
 
+/** Whether the record at `at` is a string in memory. It costs less than `readRecord`. */
+export const isHotString = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at + 2]! << 16 < STUB && (bytes[at + 3]! & TYPED) === 0;
+
 /** The length of a stub's value, from the length in its head and from the place before `valueAt`. */
 export const coldLength = (bytes: Uint8Array, valueAt: number, length: number): number =>
   (length - STUB) | ((bytes[valueAt - PLACE_BYTES + 3]! & 0xc0) << 16);

@@ -227,6 +227,8 @@ const FIRST_LEVELS = {
   completeSearches: 9,
   /** An entry says how far it may grow the store, so no burst of writes exceeds the memory, the disks or `maxmemory`. */
   ceilings: 9,
+  /** A node asks the other members for their limits, so a tool learns the cluster's room at any node. */
+  askingForRoom: 9,
   /** Members repair each other's damaged values one by one, and an entry declares a value lost if none has a good copy. */
   valueRepair: 9,
 };

@@ -1,4 +1,5 @@
 /** Tells what would stop a move from one cluster to another. It changes neither. */
+import { sumOf } from '../base/lists.ts';
 import { declarationText, fitsRing, SPANS_GROUPS } from '../core/features/search/public.ts';
 import { textOf } from '../core/protocol/resp/client.ts';
 import type { Ring } from '../core/router/ring.ts';
@@ -37,10 +38,15 @@ export async function checkCluster(
   const usedBytes = Number(there.get('used_memory'));
   if (!hasCopy) added[target.ring.homeGroup ?? 0]! += usedBytes - added.reduce((a, b) => a + b);
   const before = roomIn(there);
-  const usedOf = (name: string) => before?.find((it) => it.name === name)?.usedBytes;
+  const usedOf = (name: string) =>
+    sumOf(before ?? [], (it) => (it.name === name ? it.usedBytes : 0));
   // A node's disk has all of its data, of which one part must stay in memory, and one may be evicted.
   const all = usedOf('disk') || 1;
-  const shares = { memory: (usedOf('memory') ?? 0) / all, cache: (usedOf('cache') ?? all) / all };
+  const hasCache = before?.some(({ name }) => name === 'cache');
+  const shares = {
+    memory: usedOf('memory') / all,
+    cache: (hasCache ? usedOf('cache') : all) / all,
+  };
   const after = withAdded(await roomBehind(target), added, shares);
   const settings = await Promise.all([source, target].map((it) => settingsIn(askingThrough(it))));
   const isUsable = hasCopy || statuses.every(({ isEmpty }) => isEmpty);

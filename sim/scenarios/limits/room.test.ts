@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { sumOf } from '../../../src/base/lists.ts';
 import { nodeId } from '../../../src/base/units.ts';
+import type { RoomLimit } from '../../../src/core/capacity.ts';
 import { storeFootprint } from '../../../src/core/engine/table/footprint.ts';
 import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { hasSearchWork } from '../../../src/core/features/search/index/background.ts';
@@ -270,3 +271,21 @@ test('expiring keys do not advance the build of a search index while memory is s
   expect(client.ask('EXISTS due:59')).toEqual([':0\r\n']);
   expect(hasSearchWork(scenario.state(1).groups[0]!.store)).toBe(true);
 });
+
+test.each([1, 4])(
+  'with %i groups, every node tells a tool of the smallest member',
+  (groupCount) => {
+    const { scenario, leader, one, other, connect } = startThree({ settings: { groupCount } });
+    scenario.cluster.ownKnobs.set(nodeId(one), { fullMemoryBytes: 4 * MIB });
+    scenario.powerCycle([one]);
+    scenario.converge();
+    for (const id of [leader, one, other]) {
+      const [info] = connect(id).ask('INFO room');
+      const room: RoomLimit[] = JSON.parse(/apex_room:(.*)/.exec(info!)![1]!);
+      const memories = room.filter(({ name }) => name === 'memory').map((it) => it.limitBytes);
+      expect(Math.min(...memories)).toBeLessThan(5 * MIB);
+    }
+    scenario.kill(one);
+    expect(connect(other).ask('INFO room')[0]).toContain('"memory"');
+  },
+);

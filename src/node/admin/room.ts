@@ -1,20 +1,21 @@
 /** Tells a tool that fills the cluster what it keeps once it is open (ADR 0130). */
 import { sumOf } from '../../base/lists.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import type { RoomLimit } from '../../core/capacity.ts';
 import { logicalBytes, pinnedBytes } from '../../core/engine/totals.ts';
 import { ceilingUnder, evictionOf } from '../../core/features/eviction/public.ts';
 import { maxMemoryShare } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
-import type { Group } from '../group.ts';
+import { type Group, isLeading } from '../group.ts';
 import { figuresOf } from '../metrics/data-figures.ts';
-import { spareOf, summedBytes, summedMaxmemory } from '../storage/room.ts';
+import { roomOf, summedBytes, summedMaxmemory } from '../storage/room.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 import { capacityOf } from './capacity.ts';
 
 type Owners = readonly { readonly id: number }[];
 
-/** The cache, the memory and the disks are those of this node's groups. Null: the node has no settings yet. */
+/** The cache, the memory and the disks are this node's, and INFO adds those of the others. Null: the node has no settings yet. */
 export function roomLimitsOf(node: LogSpaceView): RoomLimit[] | null {
   const settings = findGroup(node, CATALOG_GROUP)?.store.settings ?? null;
   if (settings === null || node.phase !== 'serving') return null;
@@ -41,9 +42,15 @@ export function roomLimitsOf(node: LogSpaceView): RoomLimit[] | null {
   const own = node.groups.filter(({ store }) => store.settings !== null);
   const { cacheBytes, cacheLimitBytes } = capacityOf(node);
   if (cacheLimitBytes > 0) add('cache', own.filter(evictsAnyKey), cacheBytes, cacheLimitBytes);
+  // A follower's disk stops no writes, so the leader answers for the disks if it can be asked.
+  const decides = (group: Group) => isLeading(group) || settings.featureLevel < SINCE.askingForRoom;
+  const spare = {
+    memory: own.map((group) => roomOf(node, group).memoryBytes),
+    disk: own.filter(decides).map((group) => roomOf(node, group).diskBytes),
+  };
   for (const name of ['memory', 'disk'] as const) {
     const bytes = sumOf(own, ({ store }) => (name === 'disk' ? logicalBytes : pinnedBytes)(store));
-    const limitBytes = bytes + Math.min(...own.map((group) => spareOf(node, group)[name]));
+    const limitBytes = bytes + Math.min(...spare[name]);
     add(name, own, bytes, Math.min(Math.max(0, Math.floor(limitBytes)), Number.MAX_SAFE_INTEGER));
   }
   return limits;

@@ -5,7 +5,14 @@ import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import type { DirectoryView } from './view.ts';
 
-export const DIRECTORY_TYPE = { CARD: 1, LIST: 2, KILL: 3, ANSWER: 4, FAILOVER: 5 } as const;
+export const DIRECTORY_TYPE = {
+  CARD: 1,
+  LIST: 2,
+  KILL: 3,
+  ANSWER: 4,
+  FAILOVER: 5,
+  ROOM: 6,
+} as const;
 const HEAD_BYTES = 8;
 
 export interface Message {

@@ -11,6 +11,9 @@ export interface Room {
   readonly writeRefusal: ErrorCode | null;
   /** How far the logical bytes may grow under `maxmemory`. It is negative beyond the limit. */
   readonly maxmemoryBytes: number;
+  /** What the group may pin, and store on disk, before its members evict or refuse. They are negative once they do. */
+  readonly memoryBytes: number;
+  readonly diskBytes: number;
   /** What the next entry carries, and its encoding. Both are null below feature level 9. */
   readonly ceilings: Ceilings | null;
   readonly encoded: Uint8Array | null;

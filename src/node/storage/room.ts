@@ -97,7 +97,10 @@ function measureRoom(node: LogSpaceView, group: Group): Room {
   const memoryMarginBytes = Math.min(...members.map(({ marginBytes }) => marginBytes));
   // A cache may be full for a moment, until its leader has evicted.
   const evictedBytes = mayEvict(group) ? 2 * memoryMarginBytes : 0;
-  const memoryBytes = memoryRoom(node, group, members) + evictedBytes;
+  const spareBytes = Math.min(...members.map((it) => it.capacityBytes)) - pinned;
+  const memoryBytes = memoryRoom(node, group, members, spareBytes) + evictedBytes;
+  const isMemoryShort = memoryLevelOf(node, group) >= MEMORY.SHORT;
+  const isAtLimit = evictedBytes > 0 ? isMemoryShort : growthRefusal === 'MEMORY_FULL';
   const diskBytes =
     growthRefusal === 'DISK_FULL' ? Number.NEGATIVE_INFINITY : diskRoom(node, group, heard);
   const maxmemoryBytes = maxmemoryRoom(node, group);
@@ -123,13 +126,15 @@ function measureRoom(node: LogSpaceView, group: Group): Room {
             marginBytes: Math.floor(dataMarginBytes),
           },
           status: maxmemoryBytes < diskBytes ? STATUS.QUOTA_EXCEEDED : STATUS.DISK_FULL,
-          isMemoryShort: memoryLevelOf(node, group) >= MEMORY.SHORT,
+          isMemoryShort,
         };
   const validMs = maxmemoryBytes < Number.POSITIVE_INFINITY ? 0 : SHARED_VALID_MS;
   return {
     growthRefusal,
     writeRefusal: isRefusedForSpace(node, group, OPERATION.DELETE) ? 'DISK_FULL' : null,
     maxmemoryBytes,
+    memoryBytes: isAtLimit ? -1 : spareBytes - evictedBytes,
+    diskBytes,
     ceilings,
     encoded: ceilings === null ? null : encodeCeilings(ceilings),
     epoch: node.space.roomEpoch,
@@ -143,20 +148,6 @@ function growthRefusalOf(node: LogSpaceView, group: Group): ErrorCode | null {
   return lacksMemory(node, group) ? 'MEMORY_FULL' : null;
 }
 
-/** What the group may add in all before its members evict or refuse. It is negative once they do. */
-export function spareOf(node: LogSpaceView, group: Group): Record<'memory' | 'disk', number> {
-  const heard = reportsOf(node, group);
-  const margins = mayEvict(group) ? 2 : 0;
-  const sizes = [ownRoom(node, group), ...heard].map(
-    (it) => it.capacityBytes - margins * it.marginBytes,
-  );
-  const isShort = memoryLevelOf(node, group) >= (mayEvict(group) ? MEMORY.SHORT : MEMORY.FULL);
-  return {
-    memory: isShort ? -1 : Math.min(...sizes) - pinnedBytes(group.store),
-    disk: isRefusedForSpace(node, group, OPERATION.PUT) ? -1 : diskRoom(node, group, heard),
-  };
-}
-
 /** Rule 4. `baseBytes` is the size above which the store's data is a use of the reserve. */
 const ceilingOf = (bytes: number, spareBytes: number, baseBytes = bytes): number =>
   Math.floor(
@@ -164,8 +155,12 @@ const ceilingOf = (bytes: number, spareBytes: number, baseBytes = bytes): number
   );
 
 /** Rule 5. It counts from the leader's size, because a member that lags has yet to store some of that. */
-function memoryRoom(node: LogSpaceView, group: Group, members: readonly RoomReport[]): number {
-  const spareBytes = Math.min(...members.map((it) => it.capacityBytes)) - pinnedBytes(group.store);
+function memoryRoom(
+  node: LogSpaceView,
+  group: Group,
+  members: readonly RoomReport[],
+  spareBytes: number,
+): number {
   const shareBytes = Math.min(...members.map((it) => it.shareBytes));
   if (spareBytes <= shareBytes) return spareBytes;
   const needOf = (it: Group): number =>

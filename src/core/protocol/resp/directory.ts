@@ -46,9 +46,9 @@ export interface Directory {
 
 export const ALL_NODES = 0;
 
-/** For other nodes: list your clients, close some, or hand the leadership over. */
+/** For other nodes: list your clients, close some, hand the leadership over, or name your limits. */
 export interface Question {
-  readonly kind: 'LIST' | 'KILL' | 'FAILOVER';
+  readonly kind: 'LIST' | 'KILL' | 'FAILOVER' | 'ROOM';
   /** An id, or ALL_NODES. */
   readonly node: number;
   /** For KILL: the clients' ids, with a space between them. */
@@ -77,10 +77,10 @@ const LINE_BYTES_MAX = 16 * 1024;
 /** Whether the node may have left clients out of this list. */
 export const isListCut = (list: string): boolean => list.length + LINE_BYTES_MAX >= LIST_BYTES_MAX;
 
-/** EXEC cannot wait for other nodes. There, a list of all nodes has only this one. */
+/** EXEC cannot wait for other nodes. There, a question for all nodes' clients or room has only this one's. */
 export function asking(question: Question, reply: (answers: Answers) => Reply): AskingReply {
   const inExec: Reply = (out, rows) =>
-    question.kind === 'LIST' && question.node === ALL_NODES
+    question.kind !== 'KILL' && question.node === ALL_NODES
       ? reply(NO_ANSWERS)(out, rows)
       : IN_EXEC(out, rows);
   return Object.assign(inExec, { asks: { question, reply } });

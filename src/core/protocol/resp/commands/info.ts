@@ -1,7 +1,7 @@
 /** INFO. Figures that we do not have are left out. */
 
-import { FEATURE_LEVEL_MAX } from '../../../capabilities.ts';
-import type { Capacity } from '../../../capacity.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../../capabilities.ts';
+import type { Capacity, RoomLimit } from '../../../capacity.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
@@ -9,6 +9,7 @@ import { READS, SPANS_KEYS } from '../../../commands/row.ts';
 import { redisVersionAt } from '../../../features/settings/public.ts';
 import { DATABASES } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
+import { ALL_NODES, type Answers, asking, NO_ANSWERS } from '../directory.ts';
 import { type Answer, inOrder } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
 import type { DatabaseStatus, DataSizes, ProcessFacts, Server, ServerStatus } from '../server.ts';
@@ -235,6 +236,13 @@ function countKeys({ list }: Call): (rows: Rows) => number {
   return (rows) => rows.nextInteger();
 }
 
+/** Adds the limits that differ between nodes. A member that does not answer limits nobody, as in a write. */
+function roomOfAll(own: ServerStatus, answers: Answers): RoomLimit[] | null {
+  const others: RoomLimit[] = [...answers.values()].flatMap((text) => JSON.parse(text ?? '[]'));
+  const isOfNode = ({ name }: RoomLimit): boolean => name !== 'quota' && name !== 'maxmemory';
+  return own.room()?.concat(others.filter(isOfNode)) ?? null;
+}
+
 /** Clients send INFO to connect, so it needs no leader. Only `INFO keyspace` asks the store. */
 export const info: Answer = (call) => {
   const { args, server, activity } = call;
@@ -243,26 +251,32 @@ export const info: Answer = (call) => {
   const wantsAll = wanted.has('all') || wanted.has('everything');
   const wantsDefault = args.count === 1 || wanted.has('default');
   const count = wanted.has('keyspace') && call.mayAskStore ? countKeys(call) : null;
-  const reply: Reply = (out, rows) => {
-    activity.clients.updateCounts();
-    const status = server.status();
-    let sizes = status.sizes();
-    if (count !== null) {
-      const databases = sizes.databases.map((own) => ({ ...own, keys: count(rows) }));
-      sizes = { ...sizes, databases };
-    }
-    let text = '';
-    for (const [title, read] of Object.entries(sectionsOf(call, status, sizes))) {
-      const isDefault = wantsDefault && title !== 'Commandstats';
-      const isIncluded = (wantsAll || isDefault) && title !== 'Room';
-      if (!isIncluded && !wanted.has(title.toLowerCase())) continue;
-      const fields = read();
-      text += `${text === '' ? '' : '\r\n'}# ${title}\r\n`;
-      if (Array.isArray(fields)) text += fields.join('');
-      else for (const name in fields) text += `${name}:${fields[name]}\r\n`;
-    }
-    out.verbatim(text);
-  };
+  const replyWith =
+    (answers: Answers): Reply =>
+    (out, rows) => {
+      activity.clients.updateCounts();
+      const own = server.status();
+      const status = answers.size === 0 ? own : { ...own, room: () => roomOfAll(own, answers) };
+      let sizes = status.sizes();
+      if (count !== null) {
+        const databases = sizes.databases.map((own) => ({ ...own, keys: count(rows) }));
+        sizes = { ...sizes, databases };
+      }
+      let text = '';
+      for (const [title, read] of Object.entries(sectionsOf(call, status, sizes))) {
+        const isDefault = wantsDefault && title !== 'Commandstats';
+        const isIncluded = (wantsAll || isDefault) && title !== 'Room';
+        if (!isIncluded && !wanted.has(title.toLowerCase())) continue;
+        const fields = read();
+        text += `${text === '' ? '' : '\r\n'}# ${title}\r\n`;
+        if (Array.isArray(fields)) text += fields.join('');
+        else for (const name in fields) text += `${name}:${fields[name]}\r\n`;
+      }
+      out.verbatim(text);
+    };
+  if (wanted.has('room') && count === null && server.level() >= SINCE.askingForRoom)
+    return inOrder(call, asking({ kind: 'ROOM', node: ALL_NODES, text: '' }, replyWith));
+  const reply = replyWith(NO_ANSWERS);
   // Counting keys fills the connection's open work already, and a blocking request that fails breaks a WATCH.
   return count === null ? inOrder(call, reply) : reply;
 };

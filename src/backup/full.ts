@@ -142,7 +142,7 @@ export function takeFull(
   const { source, allowsIncomplete } = taking;
   const whole = { ...job, cluster: source.cluster, groups: source.groups, allowsIncomplete };
   return patiently(taking, async (snapshotOf) => {
-    const needsCertificate = (await source.needsCertificate()) || undefined;
+    const needsCertificate = (await source.security()).needsCertificate || undefined;
     return await writeFull({ ...whole, needsCertificate }, snapshotOf);
   });
 }

@@ -26,7 +26,9 @@ import {
   type PositionAnswer,
   STAMP_CHECKED_HEADER,
 } from '../operator/backup/types.ts';
+import type { Guarded } from '../transfer/safety/open-copy.ts';
 import type { Room } from '../transfer/safety/room.ts';
+import { clusterDoor, securityOf } from '../transfer/safety/secured-sources.ts';
 import { BackupError } from './failure.ts';
 import { boundsOfMark, type Mark, type ReadEntry } from './manifest.ts';
 
@@ -91,10 +93,14 @@ export class Source {
     return source;
   }
 
-  /** Whether the nodes admit only clients with a certificate. Without one, this tool could not have reached such nodes. */
-  async needsCertificate(): Promise<boolean> {
+  /** Describes how the cluster is secured. `users` are the lines of its record, if the caller has them. */
+  security(name = '', users: readonly string[] = []): Promise<Guarded> {
+    const cluster = { name, access: this.#access };
+    return securityOf(clusterDoor(cluster, users, () => this.#refusesStrangers()));
+  }
+
+  async #refusesStrangers(): Promise<boolean> {
     const { tls, login } = this.#access;
-    if ((tls?.certFile ?? null) === null) return false;
     const stranger = { tls: { ...tls!, certFile: null, keyFile: null }, login };
     try {
       await Source.open(this.#addresses, stranger, this.#reader);

@@ -26,6 +26,7 @@ import { FileFault } from '../transfer/files/records.ts';
 import { demandSpare } from '../transfer/files/saved-writes.ts';
 import { TextFile } from '../transfer/files/text-file.ts';
 import { Fence } from '../transfer/follow/fence.ts';
+import { QUEUE_TYPES } from '../transfer/parts.ts';
 import { RdbRecords } from '../transfer/rdb/from-rdb.ts';
 import { CommandsFollow, RdbFile } from '../transfer/rdb/rdb-file.ts';
 import { RedisImport } from '../transfer/redis/from-redis.ts';
@@ -33,7 +34,7 @@ import { Inventory } from '../transfer/redis/inventory.ts';
 import { guardImport } from '../transfer/redis/overwriting.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
-import { visitRedis, watchOf } from '../transfer/safety/secured-sources.ts';
+import { redisDoor, watchOf } from '../transfer/safety/secured-sources.ts';
 import { declareAll, sendingTo } from '../transfer/search-indexes.ts';
 import { type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
@@ -157,12 +158,17 @@ async function fromRedis(text: string, flags: ImportFlags, account: Account): Pr
         Fence.openFor('redis', to, flags.timeout, access),
       );
     }
-    await watchOf(guard, () => visitRedis(origin, handshakes)).admit();
+    await watchOf(guard, () => redisDoor(origin, handshakes)).admit();
     const masters = inventory.servers.length;
     const where = masters > 1 ? ` on ${masters} masters` : '';
     account.progress.say(`Redis has ${countText(tally.total, 'key')}${where}`);
-    for (const { source, plan } of inventory.servers)
-      await new RedisImport(source, target, tally, account).run(plan, flags.match);
+    const imports = inventory.servers.map(({ source, plan }) => ({
+      copy: new RedisImport(source, target!, tally, account),
+      plan,
+    }));
+    for (const { copy, plan } of imports) await copy.run(plan, flags.match);
+    for (const type of QUEUE_TYPES)
+      for (const { copy, plan } of imports) await copy.copyQueues(plan, flags.match, type);
     await inventory.review();
     cluster.database = 0;
     await declareAll(sendingTo(cluster), inventory.declarations, account, flags.db);

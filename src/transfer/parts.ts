@@ -136,3 +136,9 @@ export function whyTooLarge(key: Bytes, part: Part): string | null {
     at % 2 === 1 && length + elements[at - 1]!.length > PAIR_BYTES_MAX;
   return part.type === 'hash' && elements.some(isLargePair) ? 'field and value over 15 MiB' : null;
 }
+
+/**
+ * A copy into an open cluster writes these types last, in this order. Otherwise a waiting worker would pop an id
+ * before its job is there. Lists follow the other queues, because their workers record a job in sorted sets and streams.
+ */
+export const QUEUE_TYPES: readonly string[] = ['stream', 'zset', 'list'];

@@ -128,8 +128,22 @@ export class KeyReader {
   async *batches(
     pattern: Uint8Array,
     isWanted: (key: Uint8Array) => boolean = () => true,
+    postpones?: (type: KeyType) => boolean,
   ): AsyncGenerator<Batch> {
-    for await (const keys of this.#names(pattern)) yield* this.batchesOf(keys.filter(isWanted));
+    for await (const keys of this.#names(pattern))
+      yield* this.batchesOf(keys.filter(isWanted), postpones);
+  }
+
+  /** Reads the matching keys of one type. Before Redis 6, SCAN cannot select them. */
+  async *batchesOfType(pattern: Uint8Array, type: string): AsyncGenerator<Batch> {
+    const [probe] = await this.#server.send([['SCAN', '0', 'COUNT', '1', 'TYPE', type]]);
+    for await (const keys of this.#names(pattern, probe!.kind === '-' ? [] : ['TYPE', type])) {
+      const types = await askAboutKeys(
+        this.#server,
+        keys.map((key) => ['TYPE', key]),
+      );
+      yield* this.batchesOf(keys.filter((_, at) => textOf(types[at]!) === type));
+    }
   }
 
   /** How many keys match, by the server's own count or by a scan of only the names. */
@@ -146,18 +160,22 @@ export class KeyReader {
     return count;
   }
 
-  async *#names(pattern: Uint8Array): AsyncGenerator<Uint8Array[]> {
-    const words = ['MATCH', pattern, 'COUNT', `${PAGE_KEYS}`];
+  async *#names(pattern: Uint8Array, options: string[] = []): AsyncGenerator<Uint8Array[]> {
+    const words = ['MATCH', pattern, 'COUNT', `${PAGE_KEYS}`, ...options];
     yield* scannedKeys((commands) => askAboutKeys(this.#server, commands), words);
   }
 
-  /** Keys that are missing are left out. */
-  async *batchesOf(keys: readonly Uint8Array[]): AsyncGenerator<Batch> {
+  /** Keys that are missing are left out, and so is each for which `postpones` returns true. */
+  async *batchesOf(
+    keys: readonly Uint8Array[],
+    postpones = (_: KeyType) => false,
+  ): AsyncGenerator<Batch> {
     let batch: Batch = { items: [], large: [], skipped: [] };
     let small: Found[] = [];
     let bytes = 0;
     for (const found of await this.#measure(keys, batch.skipped)) {
       const { key, type, length } = found;
+      if (postpones(type)) continue;
       if (!isOneValue(type) && (length > PAGE_ELEMENTS || found.bytes > PAGE_BYTES)) {
         batch.large.push({ key, type, length, parts: this.#pagesOf(found) });
         continue;

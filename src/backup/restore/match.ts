@@ -14,6 +14,7 @@ import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
+import { QUEUE_TYPES } from '../../transfer/parts.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
 import { askingBy, converse, voiceOf, waitingOn } from '../../transfer/talk.ts';
 import { TooLarge } from '../../transfer/writer.ts';
@@ -36,7 +37,7 @@ import {
 } from './etcd-match.ts';
 import { commandsOf } from './fill.ts';
 import { digestOfItem, partsOf } from './parts.ts';
-import { ChangedQueues, isQueue, mayHoldJobs, QUEUE_TYPES, typeOf } from './queues.ts';
+import { ChangedQueues, isQueue, mayHoldJobs, typeOf } from './queues.ts';
 import { settled } from './settling.ts';
 import { type Job, type Target, Window } from './target.ts';
 
@@ -158,10 +159,7 @@ function patternInCluster({ pattern, move }: MatchJob): Uint8Array {
   return Buffer.from(`${escapePattern(latin1(move.prefix))}*`, 'latin1');
 }
 
-/**
- * Queues come last, or a waiting worker would pop an id before its job is back. Lists follow the other queues,
- * because their workers record a job in sorted sets and streams, which the restore could then not write.
- */
+/** Queues come last, in the order of `QUEUE_TYPES`. */
 async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
   const { plan } = job;
   // Only one group is in memory at a time, so several are replayed for each pass.

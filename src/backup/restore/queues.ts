@@ -8,12 +8,11 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { QUEUE_TYPES } from '../../transfer/parts.ts';
 import type { Item } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { Target } from './target.ts';
 
-/** A restore of some keys writes them in this order. */
-export const QUEUE_TYPES: readonly string[] = ['stream', 'zset', 'list'];
 const NAME_BYTES_SHOWN = 100;
 /** The key of a numbered job, or the counter of those numbers. The group is the queue's prefix. */
 const JOB_KEY = /^(.*:)(?:id|\d+)$/s;

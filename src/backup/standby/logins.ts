@@ -4,28 +4,22 @@ import type { StoreState } from '../../core/engine/state.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, TransferFailure } from '../../transfer/failure.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
-import {
-  CLOSED,
-  exposureOf,
-  type Reached,
-  sightOfCluster,
-} from '../../transfer/safety/exposure.ts';
+import { CLOSED, type Reached, sightOfCluster } from '../../transfer/safety/exposure.ts';
 import type { CopyGuard, Guarded } from '../../transfer/safety/open-copy.ts';
+import { clusterDoor, type Door, securityOf } from '../../transfer/safety/secured-sources.ts';
 import { adviceAt, namesOf } from '../../transfer/switch-over/advice.ts';
 import { usersInForce } from '../contents.ts';
 import type { ClusterOrigin } from './origin.ts';
 import { awaitingIn, usersIn } from './users.ts';
 
 /** `state` is that of the source's group 0. */
-export async function guardedCluster(origin: ClusterOrigin, state: StoreState): Promise<Guarded> {
-  const [users, needsCertificate] = [usersInForce(state), await origin.source.needsCertificate()];
-  return { name: origin.name, exposure: exposureOf(users), users, needsCertificate };
-}
+export const guardedCluster = (origin: ClusterOrigin, state: StoreState): Promise<Guarded> =>
+  origin.source.security(origin.name, usersInForce(state));
 
-/** Tells the same without a snapshot. It needs an admin at the source. */
-export async function visitCluster(reached: Reached, source: Fence): Promise<Guarded> {
-  const needsCertificate = (await sightOfCluster(reached)) === 'certificate';
-  return { name: source.name, exposure: exposureOf(await usersIn(source)), needsCertificate };
+/** For a step that has no snapshot. It needs an admin at the source. */
+export async function doorOfCluster(reached: Reached, source: Fence): Promise<Door> {
+  const refusesStrangers = async () => (await sightOfCluster(reached)) === 'certificate';
+  return clusterDoor({ ...reached, name: source.name }, await usersIn(source), refusesStrangers);
 }
 
 /**
@@ -52,10 +46,10 @@ export async function protectStandby(
 }
 
 /** Tells the operator of a site that has gone back if its importer would refuse it. */
-export async function adviseLogin(active: Fence, guard: CopyGuard, progress: Progress) {
-  const source = { name: active.name, exposure: exposureOf(await usersIn(active)) };
+export async function adviseLogin(active: Door, guard: CopyGuard, progress: Progress) {
+  const source = await securityOf(active);
   if (!(await guard.isMoreOpenThan(source)) || (await guard.hasLogin())) return;
-  const cause = `${active.name} needs a login, so its standby must need one too`;
+  const cause = `${active.name} needs a ${source.needsCertificate ? 'certificate' : 'login'}, so its standby must need one too`;
   const steps = 'first run `kv user add admin --admin`, and give the importer that login';
   progress.say(`note: ${cause}: ${adviceAt(namesOf(guard.target), steps)}`);
 }

@@ -5,7 +5,7 @@
 
 import { BackupError } from '../../backup/failure.ts';
 import { ClusterImporter } from '../../backup/standby/importer.ts';
-import { protectStandby, visitCluster } from '../../backup/standby/logins.ts';
+import { doorOfCluster, protectStandby } from '../../backup/standby/logins.ts';
 import { lookoutFor, withImporter } from '../../backup/standby/lookout.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { throwOfSource } from '../../backup/standby/source-flags.ts';
@@ -101,7 +101,7 @@ async function runStep(
   if (step === 'check') {
     const source = await Fence.open(from.nodes, from.timeoutMs, from.access).catch(throwOfSource);
     const checked = checkCluster({ source, target: fence }, from.timeoutMs, account.progress);
-    const logins = watchOf(choices.guard, () => visitCluster(from, source));
+    const logins = watchOf(choices.guard, () => doorOfCluster(from, source));
     return await checked
       .then((obstacles) => reportCheck(obstacles, logins, account))
       .finally(() => source.close());

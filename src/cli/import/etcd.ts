@@ -18,7 +18,7 @@ import { Fence } from '../../transfer/follow/fence.ts';
 import { follow } from '../../transfer/follow/loop.ts';
 import { quotaAt } from '../../transfer/quota-advice.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
-import { type SourceWatch, visitEtcd, watchOf } from '../../transfer/safety/secured-sources.ts';
+import { etcdDoor, type SourceWatch, watchOf } from '../../transfer/safety/secured-sources.ts';
 import { accessOf } from '../options/access-flags.ts';
 import {
   compare,
@@ -48,9 +48,7 @@ export async function fromEtcd(
       return await reportCheck(await checkEtcd(client, null, account.progress), null, account);
     const access = await accessOf({ ...flags, tls: flags.toTls });
     guard = guardOf(flags, access, account.progress);
-    const logins = watchOf(guard, () =>
-      visitEtcd(client.name, etcd, handshakesOf(flags, etcd.tls)),
-    );
+    const logins = watchOf(guard, () => etcdDoor(client.name, etcd, handshakesOf(flags, etcd.tls)));
     if (step === 'check') {
       const quota = await quotaAt(flags.to, flags.timeout, access);
       return await reportCheck(await checkEtcd(client, quota, account.progress), logins, account);

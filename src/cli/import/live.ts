@@ -38,8 +38,8 @@ import {
 } from '../../transfer/safety/open-copy.ts';
 import {
   type Handshakes,
+  redisDoor,
   type SourceWatch,
-  visitRedis,
   watchOf,
 } from '../../transfer/safety/secured-sources.ts';
 import { reportStalled } from '../../transfer/search-indexes.ts';
@@ -171,7 +171,7 @@ export async function runStep(step: Step, move: Move, account: Account): Promise
   const connection = new ClusterConnection(to, redis.timeoutMs, access);
   const { timeoutMs } = redis;
   const guard = guardOf(flags, access, account.progress);
-  const logins = watchOf(guard, () => visitRedis(origin, move.handshakes));
+  const logins = watchOf(guard, () => redisDoor(origin, move.handshakes));
   let fence: Fence | null = null;
   try {
     if (step === 'check') {

@@ -1,6 +1,6 @@
 /** `kv standby go-back`: connects to both clusters, at their client and their HTTP ports. */
 
-import { adviseLogin } from '../../backup/standby/logins.ts';
+import { adviseLogin, doorOfCluster } from '../../backup/standby/logins.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { makeStandby, type Site } from '../../backup/standby/way-back.ts';
 import { EXIT } from '../../base/exit.ts';
@@ -44,7 +44,7 @@ export async function runGoBack(url: string, flags: GoBackFlags, account: Accoun
       confirmMoved({ active: from, old: to }, flags.clientsMoved === true, account.progress);
     const isForced = flags.force === true;
     await makeStandby({ active, old, connection, path, isForced, confirm }, account);
-    await adviseLogin(active.fence, guard, account.progress);
+    await adviseLogin(await doorOfCluster(from, active.fence), guard, account.progress);
     account.progress.say(
       `next, run ${commandText('follow', { source: active.origin, target: old.origin })}`,
     );

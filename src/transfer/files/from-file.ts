@@ -1,16 +1,17 @@
-/** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
+/** Imports a file. The first pass only checks it, so a faulty file changes nothing. rounds.ts orders the later ones. */
 
 import { Glob } from '../../base/glob.ts';
 import type { Declaration } from '../../core/features/search/public.ts';
 import { countText, sizeText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
 import { listKey } from '../listed-gaps.ts';
-import { hasExpiringFields, type Part, whyAltered, whyTooLarge } from '../parts.ts';
+import { hasExpiringFields, type Part, QUEUE_TYPES, whyAltered, whyTooLarge } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';
 import { bufferOf, FileFault, type Note, type ReadRecord } from './records.ts';
+import { Rounds } from './rounds.ts';
 import type { TextFile } from './text-file.ts';
 
 const BATCH = { keys: 1000, fileBytes: 2 * 1024 * 1024 };
@@ -34,7 +35,7 @@ export interface Pass {
   readonly note: Note;
   /** Selects the keys to read. With null, all keys are read. */
   readonly wants: ((key: Uint8Array) => boolean) | null;
-  /** Whether this is the last pass over the file. */
+  /** Whether this is the last pass over the whole file, which reports its gaps. */
   readonly isLast: boolean;
 }
 
@@ -65,12 +66,13 @@ export const textRecords = (
   async *records({ label, note, wants, isLast }) {
     const start: string = (await file.chunks().next()).value;
     const format = wanted ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
-    this.declarations = [];
+    // A pass for queues may stop early, so it must not replace the declarations.
+    const declarations: Declaration[] = [];
     const onLost = (): void => {
       this.hasSavedWrites = true;
     };
     const records =
-      format === 'csv' ? readCsv(file, note) : readJsonLines(file, note, this.declarations, onLost);
+      format === 'csv' ? readCsv(file, note) : readJsonLines(file, note, declarations, onLost);
     for await (const record of records) {
       const { key, part, db } = record;
       const isWanted = wants?.(key) ?? true;
@@ -79,6 +81,7 @@ export const textRecords = (
       if (reason !== null) listKey(account, { key, type: part.type, reason }, db);
       account.progress.show(label, file.position, file.size, sizeText);
     }
+    this.declarations = declarations;
   },
 });
 
@@ -101,6 +104,7 @@ export class FileImport {
   readonly #wish: FileWish;
   /** The pending writes, by database and key. The writes of one batch may be applied in any order. */
   readonly #batch = new Map<string, () => Promise<unknown>>();
+  readonly #rounds = new Rounds();
   #flushedAt = 0;
 
   constructor(file: RecordSource, wish: FileWish) {
@@ -122,14 +126,23 @@ export class FileImport {
       }
       const db = this.#wish.db ?? record.db;
       this.databases.add(db);
+      this.#rounds.add(record);
       if (end === 'last') this.keys++;
     }
   }
 
   async write(writer: KeyWriter, written: WrittenKeys): Promise<void> {
+    for (const round of this.#rounds.all) {
+      const label = round === 0 ? 'importing' : `importing each ${QUEUE_TYPES[round - 1]}`;
+      const records = this.#records(label, () => {}, round === 0);
+      this.#flushedAt = 0;
+      await this.#writeRound(this.#rounds.select(round, records), writer, written);
+    }
+  }
+
+  async #writeRound(records: AsyncIterable<ReadRecord>, writer: KeyWriter, written: WrittenKeys) {
     let upload: Upload | null = null;
     let endsAt: number | null = null;
-    const records = this.#records('importing', () => {}, true);
     for await (const { key, part, expiresAt, end, db } of records) {
       const to = { db: this.#wish.db ?? db, key };
       const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };

@@ -6,8 +6,9 @@ import { printable } from '../../terminal/quoting.ts';
 import type { Account } from '../account.ts';
 import { listKey } from '../listed-gaps.ts';
 import { KeyChanged } from '../pages.ts';
-import { hasExpiringFields, type Part, whyAltered, whyTooLarge } from '../parts.ts';
+import { hasExpiringFields, type Part, QUEUE_TYPES, whyAltered, whyTooLarge } from '../parts.ts';
 import {
+  type Batch,
   CHANGED,
   type Expiry,
   type Item,
@@ -43,7 +44,10 @@ export class RedisImport {
   readonly #reader: KeyReader;
   /** Redis' database that is being copied, or 0 during the first one. */
   #database = 0;
+  /** By Redis' database: the types of the queues that `run` has left for `copyQueues`. */
+  readonly #postponed = new Map<number, Set<string>>();
   #knowsClocks = false;
+  #clocksAgree = false;
   #hasNotedClocks = false;
   /** The shift of the fields' expiry times, or null until the clocks have been compared for fields. */
   #fieldShiftMs: number | null = null;
@@ -61,33 +65,59 @@ export class RedisImport {
     );
   }
 
+  /** Copies all keys but queues. */
   async run({ copies }: Plan, pattern: string): Promise<void> {
-    this.#target.clocksAgree = false;
-    for (const [at, { index, keys, target }] of copies.entries()) {
+    for (const [at, { index, keys }] of copies.entries()) {
       if (copies.length > 1)
         this.#account.progress.say(`database ${index}: ${countText(keys, 'key')}`);
-      await this.#source.select(index);
-      this.#target.connection.database = target;
-      this.#database = at === 0 ? 0 : index;
+      await this.#select(copies, at);
       const shortfall = await findShortfall(
         () => this.#reader.count(encodeUtf8(pattern), this.#account.progress),
-        () => this.#copyDatabase(pattern),
+        () => this.#copyDatabase(pattern, index),
       );
       reportShortfall(shortfall, placeOf(this.#source, index), this.#account);
       this.#account.bring('databases', placeOf(this.#source, index));
     }
   }
 
-  /** Copies the selected database, and returns the number of keys read. */
-  async #copyDatabase(pattern: string): Promise<number> {
+  /** Copies the keys of one of `QUEUE_TYPES`. Call it once `run` has ended for all masters. */
+  async copyQueues({ copies }: Plan, pattern: string, type: string): Promise<void> {
+    for (const [at, { index }] of copies.entries()) {
+      if (!this.#postponed.get(index)?.has(type)) continue;
+      await this.#select(copies, at);
+      await this.#copy(this.#reader.batchesOfType(encodeUtf8(pattern), type));
+    }
+  }
+
+  async #select(copies: Plan['copies'], at: number): Promise<void> {
+    const { index, target } = copies[at]!;
+    await this.#source.select(index);
+    this.#target.connection.database = target;
+    this.#target.clocksAgree = this.#clocksAgree;
+    this.#database = at === 0 ? 0 : index;
+  }
+
+  /** Copies the selected database but for its queues, and returns the number of keys found. */
+  async #copyDatabase(pattern: string, index: number): Promise<number> {
     const before = this.#tally.copied + this.#tally.skipped;
-    for await (const { items, large, skipped } of this.#reader.batches(encodeUtf8(pattern))) {
+    let queues = 0;
+    const postpones = (type: string): boolean => {
+      if (!QUEUE_TYPES.includes(type)) return false;
+      this.#postponed.getOrInsert(index, new Set()).add(type);
+      queues++;
+      return true;
+    };
+    await this.#copy(this.#reader.batches(encodeUtf8(pattern), undefined, postpones));
+    return this.#tally.copied + this.#tally.skipped - before + queues;
+  }
+
+  async #copy(batches: AsyncIterable<Batch>): Promise<void> {
+    for await (const { items, large, skipped } of batches) {
       await this.#copySmall(await this.#adapted(items));
       for (const each of skipped) this.#skip(each);
       for (const each of large) await this.#copyLarge(each);
       this.#account.progress.show(this.#counts, 0, 0);
     }
-    return this.#tally.copied + this.#tally.skipped - before;
   }
 
   #noteWritten(key: Uint8Array, expiry: Expiry | null, fieldsEndAt: number | null): Promise<void> {
@@ -202,7 +232,8 @@ export class RedisImport {
     if (redis === null || cluster === null) return;
     const ahead = aheadMs({ cluster, redis });
     this.#knowsClocks = true;
-    this.#target.clocksAgree = ahead === 0;
+    this.#clocksAgree = ahead === 0;
+    this.#target.clocksAgree = this.#clocksAgree;
     this.#noteClocks(ahead);
   }
 

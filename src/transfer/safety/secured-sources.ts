@@ -1,6 +1,7 @@
 /** Visits a live source as a client without a login, to learn whether its copy must ask for one. */
 import type { ConnectionOptions } from 'node:tls';
 import { EXIT } from '../../base/exit.ts';
+import type { Access } from '../../client/access.ts';
 import { addressText } from '../../client/address.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
@@ -8,7 +9,7 @@ import { type EtcdAccess, EtcdClient } from '../etcd/client.ts';
 import { TransferFailure, unlessPassing } from '../failure.ts';
 import { lossOf } from '../redis/advice.ts';
 import type { RedisOrigin } from '../redis/origin.ts';
-import { closedIn, OPEN } from './exposure.ts';
+import { CLOSED, closedIn, type Exposure, exposureOf, OPEN } from './exposure.ts';
 import type { CopyGuard, Guarded } from './open-copy.ts';
 
 /** No rule for a prefix is likely to match this name, so only a right to all keys reads it. */
@@ -20,26 +21,56 @@ export interface Handshakes {
   readonly withoutCertificate: ConnectionOptions | null;
 }
 
-/** Returns whether all keys can be read over these options of TLS. It throws if the source does not answer. */
-type Visit = (tls: ConnectionOptions | null) => Promise<boolean>;
-
-async function judge(
-  source: Pick<Guarded, 'name' | 'exposure'>,
-  { tls, withoutCertificate }: Handshakes,
-  visit: Visit,
-): Promise<Guarded> {
-  if (!(await visit(tls))) return source;
-  const open = { name: source.name, exposure: OPEN };
-  if (withoutCertificate === null) return open;
-  const isOpen = await visit(withoutCertificate).catch(unlessPassing);
-  // A refused handshake looks like an outage, unless the source answers the certificate again.
-  if (isOpen === null) await visit(tls);
-  return isOpen === false ? source : { ...open, needsCertificate: isOpen === null };
+/** A live source, as a client without a login reaches it. */
+export interface Door extends Pick<Guarded, 'name' | 'users'> {
+  /** Without a certificate, the tool cannot have reached a source that demands one. */
+  readonly hasCertificate: boolean;
+  /** Returns what that client may do, or null if the source ends the handshake. It throws if the source does not answer. */
+  visit(showsCertificate: boolean): Promise<Exposure | null>;
 }
 
-export async function visitRedis(origin: RedisOrigin, handshakes: Handshakes): Promise<Guarded> {
+/** Describes how a live source is secured. Every step of every tool asks here. */
+export async function securityOf(door: Door): Promise<Guarded> {
+  const { visit, hasCertificate, ...source } = door;
+  const exposure = (await visit(true)) ?? CLOSED;
+  const ofStranger = hasCertificate ? await visit(false) : exposure;
+  return { ...source, exposure: ofStranger ?? exposure, needsCertificate: ofStranger === null };
+}
+
+/** `readsAll` tells whether all keys can be read over these options of TLS. It throws if the source does not answer. */
+function doorOf(
+  name: string,
+  api: 'redis' | 'etcd',
+  { tls, withoutCertificate }: Handshakes,
+  readsAll: (tls: ConnectionOptions | null) => Promise<boolean>,
+): Door {
+  let isOpen: boolean | null = null;
+  async function visit(showsCertificate: boolean): Promise<Exposure | null> {
+    if (showsCertificate) isOpen = await readsAll(tls);
+    else if (isOpen) isOpen = await readsAll(withoutCertificate).catch(unlessPassing);
+    // A refused handshake looks like an outage, unless the source answers the certificate again.
+    if (isOpen === null) return await readsAll(tls).then(() => null);
+    return isOpen ? OPEN : closedIn(api);
+  }
+  return { name, hasCertificate: withoutCertificate !== null, visit };
+}
+
+/** `users` are the lines of the cluster's record. `refusesStrangers` tries a handshake without a certificate. */
+export const clusterDoor = (
+  { name, access }: { readonly name: string; readonly access: Access },
+  users: readonly string[],
+  refusesStrangers: () => Promise<boolean>,
+): Door => ({
+  name,
+  users,
+  hasCertificate: (access.tls?.certFile ?? null) !== null,
+  visit: async (showsCertificate) =>
+    !showsCertificate && (await refusesStrangers()) ? null : exposureOf(users),
+});
+
+export async function redisDoor(origin: RedisOrigin, handshakes: Handshakes): Promise<Door> {
   const [{ name }, { timeoutMs }, address] = [origin, origin.access, await origin.entry()];
-  return await judge({ name, exposure: closedIn('redis') }, handshakes, async (tls) => {
+  return doorOf(name, 'redis', handshakes, async (tls) => {
     const connection = new RespConnection(address, { timeoutMs, tls });
     try {
       // Redis checks rights first, so any other error, such as MOVED, means that the read is allowed.
@@ -56,8 +87,8 @@ export async function visitRedis(origin: RedisOrigin, handshakes: Handshakes): P
   });
 }
 
-export function visitEtcd(name: string, etcd: EtcdAccess, handshakes: Handshakes) {
-  return judge({ name, exposure: closedIn('etcd') }, handshakes, async (tls) => {
+export function etcdDoor(name: string, etcd: EtcdAccess, handshakes: Handshakes): Door {
+  return doorOf(name, 'etcd', handshakes, async (tls) => {
     const client = new EtcdClient({ ...etcd, user: '', password: '', tls });
     try {
       await client.call('Range', { key: Buffer.from(SOME_KEY), countOnly: true });
@@ -84,7 +115,8 @@ export interface SourceWatch {
   review(hasBegun: boolean): Promise<void>;
 }
 
-export function watchOf(guard: CopyGuard, visit: () => Promise<Guarded>): SourceWatch {
+export function watchOf(guard: CopyGuard, find: () => Door | Promise<Door>): SourceWatch {
+  const visit = async () => securityOf(await find());
   return {
     obstacle: async () => (guard.isSettled ? null : await guard.obstacleTo(await visit())),
     async admit() {

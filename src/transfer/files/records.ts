@@ -62,8 +62,12 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['datatype', 'type'],
 ]);
 
+/** Nearly every line has these names, so they skip the work below. */
+const PLAIN_ALREADY = new Set(['db', 'key', 'type', 'value']);
+
 /** `Expires at`, `expires_at` and `expiresAt` are one name. */
 export function plainName(name: string): string {
+  if (PLAIN_ALREADY.has(name)) return name;
   const plain = name.toLowerCase().replace(/[\s_()-]/g, '');
   return ALIASES.get(plain) ?? plain;
 }
@@ -72,17 +76,23 @@ export function plainName(name: string): string {
 const TELLING_NAME =
   /ttl|expir|timeout|timetolive|lifetime|deadline|until|maxage|ablauf|gültig|过期|有效期|类型|(?<!content|mime)typ|base64|^(p?ex(p|at)?|px(at)?|valid\w+|kind|(db|database)(index|id|num\w*)|field|member|score|encoding)$/;
 const TIME_START = /^(\d{4}-\d\d-\d\d|\d{10}$|\d{13}$)/;
-/** A time in this range from now may be an expiry. An earlier one may tell when the file was written. */
-const SOON_MS = { MIN: 60_000, MAX: 10 * 365 * 86_400_000 };
+/** A number that starts a word, or a duration such as PT5M, may be an expiry under any name. */
+const NUMBER = /(^|[\s+])\d|^PT?\d/;
+/** Plain names under which a number is known to be harmless. A table's row numbers often have no name. */
+const HARMLESS_NAME =
+  /^(|#|unnamed:0|id|row|line|comments?|notes?|description|(size|length|mem|memory(usage)?)(bytes)?|bytes|idle(time)?|freq)$/;
+/** A later time than now plus this may be an expiry. An earlier one may tell when the file was written. */
+const CLOCK_SLACK_MS = 60_000;
 
 /** Throws if an unknown column or member could change what the key is, by its name or by its text. */
 export function demandHarmless(what: string, name: string, text: string): void {
   if (text === '' || text === '-1') return;
   const moment = TIME_START.test(text) ? parseMoment(text, Date.now(), 'UTC') : '';
-  const leftMs = typeof moment === 'string' ? 0 : moment.ms - Date.now();
-  const isSoon = leftMs > SOON_MS.MIN && leftMs < SOON_MS.MAX;
+  const isPast = typeof moment !== 'string' && moment.ms < Date.now() + CLOCK_SLACK_MS;
+  const plain = plainName(name);
+  const mayBeExpiry = text !== '0' && !isPast && NUMBER.test(text) && !HARMLESS_NAME.test(plain);
   const isType = (KEY_TYPE_NAMES as readonly string[]).includes(text.toLowerCase());
-  if (!isSoon && !isType && !TELLING_NAME.test(plainName(name))) return;
+  if (!mayBeExpiry && !isType && !TELLING_NAME.test(plain)) return;
   const cause = `the ${what} ${shown(name)} with ${shown(text)} is unknown, and could change the key's type, expiry or value`;
   throw new FileFault(
     `${cause}. Remove it, or name it db, type, expires_at, ttl_seconds or ttl_ms`,

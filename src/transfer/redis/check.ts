@@ -6,7 +6,7 @@ import { addressText } from '../../client/address.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { TYPES_IN_REDIS, typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { MOVABLE_BYTES_MIN, UNPINNED_BYTES } from '../../core/engine/table/pinned.ts';
+import { UNPINNED_BYTES } from '../../core/engine/table/pinned.ts';
 import type { SourcePart } from '../../core/features/gap.ts';
 import { SEARCH_DECLARATIONS } from '../../core/features/search/holding.ts';
 import {
@@ -291,7 +291,7 @@ export class RedisCheck {
       if (reason !== null) left.push({ key, type: parts[0]!.type, reason });
       const estimate = new QuotaEstimate();
       for (const part of parts) estimate.add(part);
-      this.#count(key, isSketch(parts[0]!) ? 'HyperLogLog' : parts[0]!.type, estimate.bytes);
+      this.#count(key, isSketch(parts[0]!) ? 'HyperLogLog' : parts[0]!.type, estimate);
       if (expiry !== null) this.#expiring++;
     }
     for (const { key, type, parts } of large) {
@@ -305,7 +305,7 @@ export class RedisCheck {
       } catch (error) {
         if (!(error instanceof KeyChanged)) throw error;
       }
-      if (reason === null) this.#count(key, type, estimate.bytes);
+      if (reason === null) this.#count(key, type, estimate);
       else left.push({ key, type, reason });
     }
     // Any number of keys may stay behind, so their lines are printed at once and not kept.
@@ -319,10 +319,10 @@ export class RedisCheck {
     }
   }
 
-  #count(key: Uint8Array, type: string, valueBytes: number): void {
+  #count(key: Uint8Array, type: string, value: QuotaEstimate): void {
     const { keys, bytes } = this.#types.get(type) ?? { keys: 0, bytes: 0 };
-    const added = KEY_OVERHEAD_BYTES + key.length + valueBytes;
-    this.#pinnedBytes += added - UNPINNED_BYTES - (valueBytes < MOVABLE_BYTES_MIN ? 0 : valueBytes);
+    const added = KEY_OVERHEAD_BYTES + key.length + value.bytes;
+    this.#pinnedBytes += added - UNPINNED_BYTES - value.movableBytes;
     this.#types.set(type, { keys: keys + 1, bytes: bytes + added });
     this.#groupBytes[this.#ring.ownerOf(key, 0, key.length)]! += added;
   }

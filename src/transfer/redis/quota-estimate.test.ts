@@ -35,3 +35,12 @@ test.each(Object.keys(KINDS))('the estimate of a growing %s equals MEMORY USAGE'
     expect(Number(usage)).toBe(65 + estimate.bytes);
   }
 });
+
+test.each([
+  [1000, 100, 0],
+  [1000, 300, 300_000],
+])('of a list with %i elements of %i bytes, %i bytes can leave memory', (count, bytes, movable) => {
+  const estimate = new QuotaEstimate();
+  estimate.add({ type: 'list', elements: Array(count).fill(new Uint8Array(bytes)) });
+  expect(estimate.movableBytes).toBe(movable);
+});

@@ -5,6 +5,7 @@ import { CELL_OVERHEAD_BYTES, type CollectionType } from '../../core/commands/co
 import { HASH, LIST, SET, STREAM, ZSET } from '../../core/commands/value-types.ts';
 import { SMALL, SMALL_HASH } from '../../core/engine/collections/open-collection.ts';
 import { cellOverheadOf, discountOf } from '../../core/engine/collections/quota.ts';
+import { MOVABLE_BYTES_MIN } from '../../core/engine/table/pinned.ts';
 import { SCORE_BYTES } from '../../core/features/zsets/public.ts';
 import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';
 
@@ -20,12 +21,22 @@ const STREAM_BYTES = { ENTRY: 17, WORD: 1, PENDING: 70 };
 const PENDING_SEQUENCE = 3;
 const DEADLINE_BYTES = 8;
 
+function elementsIn(part: Part): readonly Uint8Array[] {
+  if (part.type === 'stream') return part.entries.flatMap(({ fields }) => fields);
+  if ('elements' in part) return part.elements;
+  return ['value' in part ? part.value : part.chunk];
+}
+
 export class QuotaEstimate {
   #type: CollectionType | null = null;
   /** The cells of each sequence, and the bytes of their keys and values. */
   readonly #sequences = STREAM.orders.map(() => ({ cells: 0, bytes: 0 }));
+  /** The bytes of the elements that are long enough to leave memory. */
+  #longBytes = 0;
 
   add(part: Part): void {
+    for (const { length } of elementsIn(part))
+      if (length >= MOVABLE_BYTES_MIN) this.#longBytes += length;
     this.#type = TYPES[part.type] ?? dataTypeNamed(part.type)?.shape ?? null;
     if (part.type === 'string') this.#count(0, 0, part.value.length);
     else if ('value' in part) this.#count(0, 1, part.value.length);
@@ -53,6 +64,14 @@ export class QuotaEstimate {
       overheadBytes += cells * cellOverheadOf(type, sequence, isSmall);
     }
     return flatBytes - discountOf(flatBytes, allCells, overheadBytes);
+  }
+
+  /** What can leave memory: a string or a small collection as a whole, and of a large one only the long elements. */
+  get movableBytes(): number {
+    const small = this.#type === HASH ? SMALL_HASH : SMALL;
+    const isPaged = this.#sequences.some((it) => it.cells > small.cells || it.bytes > small.bytes);
+    if (this.#type !== null && isPaged) return this.#longBytes;
+    return this.bytes < MOVABLE_BYTES_MIN ? 0 : this.bytes;
   }
 
   #addHash({ elements, expiresAt = [] }: HashPart): void {

@@ -124,6 +124,10 @@ export function ownList({ connections }: DirectoryView): string {
   return text;
 }
 
+/** This node's limits, as `INFO room` lists them. */
+export const ownLimits = ({ connections }: DirectoryView): string =>
+  JSON.stringify(connections.out.call.server.status().room() ?? []);
+
 /** Closes those of the clients that are this node's, and returns their number. */
 export function killOwn({ connections, config }: DirectoryView, ids: string): number {
   let count = 0;

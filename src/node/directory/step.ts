@@ -5,13 +5,12 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Directory } from '../../core/protocol/resp/directory.ts';
 import type { Member } from '../../core/types.ts';
-import { roomLimitsOf } from '../admin/room.ts';
 import { namedOf } from '../common.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { forgetAddresses, noteService, receiveCard, sendCards } from './cards.ts';
 import { requestFailover, startFailover } from './failover.ts';
 import { DIRECTORY_TYPE, readMessage, send } from './messages.ts';
-import { advancePolls, killOwn, ownList, receiveAnswer } from './polls.ts';
+import { advancePolls, killOwn, ownLimits, ownList, receiveAnswer } from './polls.ts';
 import { placeOf, reachableLeader, reachesQuorums, storesOf, topologyOf } from './topology.ts';
 import type { DirectoryView } from './view.ts';
 
@@ -35,7 +34,7 @@ export function receiveDirectory(node: DirectoryView, view: PeerFrameView, from:
   else if (message?.type === DIRECTORY_TYPE.LIST) answer(ownList(node));
   else if (message?.type === DIRECTORY_TYPE.KILL) answer(`${killOwn(node, message.text)}`);
   else if (message?.type === DIRECTORY_TYPE.FAILOVER) answer(requestFailover(node));
-  else if (message?.type === DIRECTORY_TYPE.ROOM) answer(JSON.stringify(roomLimitsOf(node) ?? []));
+  else if (message?.type === DIRECTORY_TYPE.ROOM) answer(ownLimits(node));
   else if (message?.type === DIRECTORY_TYPE.ANSWER) receiveAnswer(node, from, message);
   else node.counters.badFrames++;
 }

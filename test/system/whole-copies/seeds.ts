@@ -61,8 +61,11 @@ async function runSeed(seed: number, coverage: Coverage): Promise<boolean> {
   console.log(
     `${title}: ${failure === null ? 'ok' : 'FAILED'} (CPU ${here} s, and ${there} s in tools)`,
   );
-  if (APEX_TEST_TRACE)
-    for (const { line, text, status } of trial.runs) console.log(`$ ${line}\n${text}→ ${status}`);
+  // A failure may not come again, and an importer or archiver in the background often tells its cause.
+  for (const { line, text, status } of trial.runs) {
+    if (APEX_TEST_TRACE || (failure !== null && line.includes('follow')))
+      console.log(`$ ${line}\n${text}→ ${status}`);
+  }
   if (failure !== null) {
     console.log(failure instanceof assert.AssertionError ? failure.message : failure.stack);
     console.log(`  replay  npm run check -- whole-copies --seed ${seed}`);

@@ -6,11 +6,17 @@
  * 3. The files of a snapshot that is abandoned are dead, and values/garbage.ts removes them.
  */
 import { concatBytes } from '../../base/bytes.ts';
-import { crc32c } from '../../base/crc32c.ts';
+import { crc32c, joinCrc32c } from '../../base/crc32c.ts';
 import { Batch, mayLeave } from '../../core/engine/cold/spill.ts';
 import type { ValueFile } from '../../core/engine/cold/values.ts';
-import { BlockCutter } from '../../core/engine/snapshot/block-cutter.ts';
-import { BLOCK_KIND, BlockSink, decodeHead } from '../../core/engine/snapshot/format.ts';
+import { type Block, BlockCutter } from '../../core/engine/snapshot/block-cutter.ts';
+import {
+  BLOCK_HEADER_BYTES,
+  BLOCK_KIND,
+  BlockSink,
+  bodyCrcOf,
+  decodeHead,
+} from '../../core/engine/snapshot/format.ts';
 import { copyItems, itemDatabase, putStub } from '../../core/engine/snapshot/items.ts';
 import type { RecordView } from '../../core/engine/table/record.ts';
 import { HEADER_BYTES_MAX, makeHeader } from '../../core/snapshots/file-format.ts';
@@ -31,8 +37,10 @@ export function* importSnapshot(
   expected: FileIdentity,
   valueFiles: Set<number>,
 ): ImportSteps {
-  const { coldValueBytesMin, valueFileBytes, snapshotSizes } = node.config;
-  const { writeBytesMax, unsyncedBytesMax } = snapshotSizes;
+  const { coldValueBytesMin, valueFileBytes, valueBatchBytes, snapshotSizes } = node.config;
+  const { writeBytesMax } = snapshotSizes;
+  // The transfer waits for each sync, so batches are large. All groups may import at once.
+  const batchBytes = Math.max(writeBytesMax, Math.ceil(valueBatchBytes / node.groups.length));
   const [{ file }, keptBytes, cutter] = [files.incoming, keptBytesOf(node), new BlockCutter(group)];
   const scan = newScan(file, { group, index: expected.index, isFresh: false });
   const [content, unwritten] = [{ bytes: 0, crc: 0 }, [] as Uint8Array[]];
@@ -42,16 +50,22 @@ export function* importSnapshot(
 
   const moveOut = (item: RecordView, at: number, sink: BlockSink): boolean => {
     const database = itemDatabase(item.bytes, at);
-    if (content.bytes < keptBytes || item.isCold || item.valueBytes < coldValueBytesMin)
-      return false;
+    if (item.isCold || item.valueBytes < coldValueBytesMin) return false;
     if (!mayLeave({ level, database }, item)) return false;
     if (appending === null || appending.bytes >= valueFileBytes)
       appending = store.slab.cold.addFile();
     valueFiles.add(appending.number);
-    batch ??= new Batch(appending, 2 * writeBytesMax);
+    batch ??= new Batch(appending, batchBytes + writeBytesMax);
     item.valueCrc = crc32c(item.bytes, item.valueAt, item.valueAt + item.valueBytes);
     putStub(sink, item, at, batch.put(database, item));
     return true;
+  };
+
+  /** Returns the block as the snapshot keeps it, or null if it is malformed. */
+  const imported = ({ kind, number, bytes, at, end }: Block): Uint8Array | null => {
+    if (content.bytes + end - at <= keptBytes) return bytes.subarray(at - BLOCK_HEADER_BYTES, end);
+    const sink = new BlockSink(kind);
+    return copyItems(bytes.subarray(at, end), sink, moveOut) ? sink.seal(group, number) : null;
   };
 
   let input = yield 'more';
@@ -60,23 +74,24 @@ export function* importSnapshot(
   for (; ; input = yield 'more') {
     const step = takeRead(scan, input);
     if (step.kind === 'failed' || !sameFile(identityOf(scan.header!), expected)) return null;
-    for (const { kind, number, bodyCrc, bytes, at, end } of cutter.cut(step.content)) {
+    for (const arrived of cutter.cut(step.content)) {
+      const { kind, bodyCrc, bytes, at, end } = arrived;
       if (crc32c(bytes, at, end) !== bodyCrc) return null;
       if (kind === BLOCK_KIND.HEAD)
         level = decodeHead(bytes, at, end, group)?.settings.featureLevel ?? 0;
-      const sink = new BlockSink(kind);
-      if (!copyItems(bytes.subarray(at, end), sink, moveOut)) return null;
-      const block = sink.seal(group, number);
+      const block = imported(arrived);
+      if (block === null) return null;
       unwritten.push(block);
       content.bytes += block.length;
-      content.crc = crc32c(block, 0, block.length, content.crc);
+      const before = crc32c(block, 0, BLOCK_HEADER_BYTES, content.crc);
+      content.crc = joinCrc32c(before, bodyCrcOf(block), block.length - BLOCK_HEADER_BYTES);
     }
     if (cutter.fault !== null) return null;
-    if (batch !== null && (step.isLast || batch.bytes >= writeBytesMax)) {
+    if (batch !== null && (step.isLast || batch.bytes >= batchBytes)) {
       if (!(yield* batch.write())) return null;
       batch = null;
     }
-    if (step.isLast || content.bytes - writtenBytes >= unsyncedBytesMax) {
+    if (step.isLast || content.bytes - writtenBytes >= writeBytesMax) {
       const offset = scan.header!.bytes.length + writtenBytes;
       yield { kind: 'write', file, offset, parts: [concatBytes(unwritten.splice(0))], sync: true };
       writtenBytes = content.bytes;

@@ -9,11 +9,17 @@
  * 4. A block that differs from its plan is damaged. A plan keeps four bytes for each stub, and needs
  *    eight while it is made.
  */
-import { align8, getU32 } from '../../../base/bytes.ts';
+import { align8 } from '../../../base/bytes.ts';
 import { crc32c, joinCrc32c } from '../../../base/crc32c.ts';
 import { grown } from '../../../base/lists.ts';
 import { BlockCutter } from '../snapshot/block-cutter.ts';
-import { BLOCK_HEADER_BYTES, BLOCK_KIND, type BlockHeader, BlockSink } from '../snapshot/format.ts';
+import {
+  BLOCK_HEADER_BYTES,
+  BLOCK_KIND,
+  type BlockHeader,
+  BlockSink,
+  bodyCrcOf,
+} from '../snapshot/format.ts';
 import { copyItems, crcOfFullItem, readStubItem } from '../snapshot/items.ts';
 import type { RecordView } from '../table/record.ts';
 import { FRAME_BYTES, LOST_FILE, type Place, storedBytesOf, valueFileName } from './file-format.ts';
@@ -95,8 +101,6 @@ export function makeBlock(block: PlannedBlock, read: Uint8Array): Uint8Array | n
   const bytes = sink.seal(block.group, block.number);
   return bodyCrcOf(bytes) === block.bodyCrc ? bytes : null;
 }
-
-const bodyCrcOf = (block: Uint8Array): number => getU32(block, 20);
 
 /** Where the record of a window's item starts and ends. Only the last can be too long for its 16 bits. */
 const startOf = (items: Uint32Array, n: number): number => 8 * (items[n]! >>> 16) + FRAME_BYTES;

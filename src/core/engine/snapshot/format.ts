@@ -308,3 +308,6 @@ export class BlockSink {
     return block;
   }
 }
+
+/** The CRC of a sealed block's body, as its header has it. */
+export const bodyCrcOf = (block: Uint8Array): number => getU32(block, 20);

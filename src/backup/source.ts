@@ -15,6 +15,7 @@ import { failOver, NodeFault, Unserved } from '../client/failover.ts';
 import { HTTP_HINT, headersOf, httpAddressesIn, httpBegin } from '../client/http.ts';
 import { faultIn } from '../client/http-caller.ts';
 import { type HttpResponse, readWhole } from '../client/http-request.ts';
+import { growingPauses } from '../client/polling.ts';
 import { reasonOf } from '../client/socket-error.ts';
 import type { Incompleteness, KeysByApi } from '../core/features/follow/public.ts';
 import { verdictOn } from '../core/lineage.ts';
@@ -193,12 +194,11 @@ export class Source {
   ) {
     const path = `${this.#pathOf('snapshot', group)}&index=${index}`;
     return await firstOf(await this.#followersFirst(group), async (node) => {
-      for (;;) {
+      for (const pause = growingPauses(ASK_AGAIN_MS); ; await pause()) {
         const response = await this.#request(node, { path, method: 'POST', signal });
         if (response.statusCode === 200) return bodyOf(response, node);
         response.resume();
         waiting();
-        await sleep(ASK_AGAIN_MS);
       }
     });
   }

@@ -1,8 +1,8 @@
 /** Waits until the leaders have made a recorded change, and shows how far they are. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Failure } from '../../base/errors.ts';
 import { asFailure, CommandError } from '../../client/access.ts';
+import { growingPauses } from '../../client/polling.ts';
 import type { MemberRequest, MembersView, MemberView } from '../../operator/membership/types.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import { isFailure, type MemberApi } from './cluster.ts';
@@ -51,7 +51,7 @@ export async function awaitChange(
   const show = newProgressLine();
   let newest = 0;
   let wasWanted = false;
-  for (; ; await sleep(POLL_MS)) {
+  for (const pause = growingPauses(POLL_MS); ; await pause()) {
     const view = await api.view().catch(ifPassing);
     if (!isFailure(view) && view.survives >= 0 && view.revision >= newest) {
       newest = view.revision;

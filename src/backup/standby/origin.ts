@@ -106,6 +106,12 @@ export class ClusterOrigin implements Origin {
     return Promise.all(Array.from({ length: source.groups }, (_, group) => tipOf(group)));
   }
 
+  /** Runs `read` again if a node fails. A read may be long, so the patience begins at the first failure. */
+  async repeating<Value>(read: () => Promise<Value>): Promise<Value> {
+    const first = await read().catch(expecting('UNAVAILABLE'));
+    return first instanceof BackupError ? whileUnavailable(this.#cluster.timeoutMs, read) : first;
+  }
+
   /** Asks each group one question at a time, because a node serves only a few readers at once. */
   readonly historyAt = (
     mark: Mark,

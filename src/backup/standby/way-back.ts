@@ -207,8 +207,11 @@ async function* statesOf({ origin }: Site, progress: Progress): AsyncGenerator<S
   for (const [group, { offset: index }] of (await origin.tips()).entries()) {
     const show = (done = 0, total = 0): void =>
       progress.show(`loading group ${group} of ${origin.name}`, done, total, sizeText);
-    const bytes = await origin.source.snapshot({ group, index }, show);
-    yield (await Replica.load(contentOf(bytes, { group, index }, show), group, origin.name)).state;
+    const { state } = await origin.repeating(async () => {
+      const bytes = await origin.source.snapshot({ group, index }, show);
+      return await Replica.load(contentOf(bytes, { group, index }, show), group, origin.name);
+    });
+    yield state;
   }
 }
 

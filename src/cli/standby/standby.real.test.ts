@@ -2,7 +2,8 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { Source } from '../../backup/source.ts';
 import { goBack, promote } from '../../backup/standby/switch-over.ts';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
 import {
@@ -123,7 +124,10 @@ test.each([
     await putEtcd(west, 'new');
     await expect(forth.goBack()).rejects.toThrow(/has not taken over/);
 
-    await back.goBack();
+    // The first snapshot breaks off before its first byte.
+    const snapshot = vi.spyOn(Source.prototype, 'snapshot');
+    snapshot.mockResolvedValueOnce((async function* () {})());
+    await back.goBack().finally(() => snapshot.mockRestore());
     const lines = back.saved();
     const last = lines.filter(({ more }) => !more);
     expect(

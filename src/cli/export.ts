@@ -139,8 +139,8 @@ async function exportTo(path: string, command: Command, account: Account): Promi
 }
 
 /**
- * Returns null if this user gets no snapshot here. Behind a port that is mapped to another number, the
- * node's HTTP port may belong to another cluster, so it is not tried.
+ * Returns null if this user gets no snapshot here. Behind mapped ports, the number of the node's HTTP port
+ * may lead to another cluster. So it is tried only if the client port keeps its number, and the ids must match.
  */
 async function findSource({ nodes, timeout }: ExportFlags, access: Access, progress: Progress) {
   const connection = new ClusterConnection(nodes, timeout, access);
@@ -150,11 +150,13 @@ async function findSource({ nodes, timeout }: ExportFlags, access: Access, progr
     .finally(() => connection.close());
   const info = infoIn(reply!);
   const port = Number(info.get('apex_http_port'));
-  const node = nodes.find((it) => `${it.port}` === info.get('tcp_port') && port > 0);
+  const node = await connection.lastNode();
   let cause = 'name the HTTP ports with --http';
   try {
-    if (node !== undefined)
-      return await Source.open([{ ...node, port }], access, 'backup', timeout);
+    if (`${node.port}` === info.get('tcp_port') && port > 0) {
+      const source = await Source.open([{ ...node, port }], access, 'backup', timeout);
+      if (source.cluster === info.get('apex_cluster')) return source;
+    }
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     cause = error.code;

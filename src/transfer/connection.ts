@@ -39,6 +39,11 @@ export class ClusterConnection {
     });
   }
 
+  /** Returns the node that has answered last. */
+  async lastNode(): Promise<Address> {
+    return (await this.#caller.nodes.round().next()).value;
+  }
+
   /** Throws if INFO shows a level at which this version does not serve. `name` is the cluster's. */
   async demandServedLevel(name: string): Promise<void> {
     const info = textOf((await this.send([['INFO', 'server']]))[0]!) ?? '';

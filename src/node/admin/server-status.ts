@@ -76,6 +76,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     memberLevels: () => memberLevels(node),
     arePeersProtected: () => node.ports.access.arePeersProtected(),
     process: () => node.ports.processFacts?.() ?? null,
+    cluster: node.cluster ?? '',
     wallMs: node.wall,
     uptimeMs: node.now,
     connections: connections.count,

@@ -12,7 +12,7 @@ import type { SnapshotsFields } from '../snapshots/view.ts';
 import type { WaitersFields } from '../waiters/view.ts';
 import type { WatchFields } from '../watch/view.ts';
 
-export type AdminView = Pick<SharedFields, 'placement'> &
+export type AdminView = Pick<SharedFields, 'cluster' | 'placement'> &
   Pick<EntriesFields, 'entries'> &
   Pick<SnapshotsFields, 'loading'> &
   Pick<PubsubFields, 'pubsub'> &

@@ -48,6 +48,20 @@ test('a whole export scans nothing', async () => {
   expect(line).toMatchObject({ value: [{ id: '1-0' }], pending: [{ consumer: 'c' }] });
 });
 
+test('a whole export scans if the HTTP port leads to another cluster', async () => {
+  const [node, stranger] = await Promise.all([LoneNode.boot(), LoneNode.boot()]);
+  await node.run('SET own 1');
+  await stranger.run('SET foreign 1');
+  const { open } = Source;
+  vi.spyOn(Source, 'open').mockImplementation((_, ...rest) =>
+    open([stranger.address(1, 'httpPort')], ...rest),
+  );
+  const { exit, said } = await kv(node, 'export a.jsonl');
+  expect([exit, said]).toEqual([0, expect.stringContaining('without a snapshot')]);
+  const line = JSON.parse(readFileSync(join(node.directory, 'a.jsonl'), 'utf8'));
+  expect(line).toMatchObject({ key: 'own' });
+});
+
 test('a large key is read again if it changes, and is a gap if it always does', async () => {
   const node = await LoneNode.boot();
   await node.run(['HSET', 'h', ...pairsOf('v')]);

@@ -129,6 +129,8 @@ export interface ServerStatus {
   readonly arePeersProtected: () => boolean;
   /** It asks a port too. Null: the node is simulated. */
   readonly process: () => ProcessFacts | null;
+  /** The cluster's id. It is empty until the node knows its cluster. */
+  readonly cluster: string;
   readonly wallMs: number;
   readonly uptimeMs: number;
   readonly connections: number;
@@ -198,6 +200,7 @@ export const NO_SERVER: Server = {
     memberLevels: () => [],
     arePeersProtected: () => true,
     process: () => null,
+    cluster: '',
     wallMs: 0,
     uptimeMs: 0,
     connections: 0,

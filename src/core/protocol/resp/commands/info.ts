@@ -108,6 +108,7 @@ function sectionsOf(
       uptime_in_seconds: Math.floor(status.uptimeMs / 1000),
       uptime_in_days: Math.floor(status.uptimeMs / 86_400_000),
       apex_server: status.server,
+      apex_cluster: status.cluster,
       apex_node: status.nodeId,
       apex_leader: status.leaderId,
       apex_feature_level: level,

@@ -17,7 +17,7 @@ import {
 } from '../core/engine/collections/typed-value.ts';
 import { NO_VALUE } from '../core/engine/sessions/window.ts';
 import type { StoreState } from '../core/engine/state.ts';
-import { recordsOf } from '../core/engine/stored-records.ts';
+import { headsInFileOrder, recordsOf } from '../core/engine/stored-records.ts';
 import {
   HEAD_ONLY,
   hasPassed,
@@ -25,7 +25,7 @@ import {
   NO_DEADLINE,
   type RecordView,
 } from '../core/engine/table/record.ts';
-import { logicalBytesOf } from '../core/engine/table/table.ts';
+import { logicalBytesOf, type Table } from '../core/engine/table/table.ts';
 import { Draft } from '../core/engine/transactions/draft.ts';
 import { AWAITING_USERS_RECORD } from '../core/features/follow/public.ts';
 import { LEASE_MS_MAX, revisionIn } from '../core/features/leases/public.ts';
@@ -121,22 +121,23 @@ export function* itemsOf(
   wants: KeyFilter,
   level = SINCE.leanCollections - 1,
 ): Generator<Item> {
-  for (const database of databasesOf(state)) yield* itemsAmong(database, time, wants, level);
+  for (const database of databasesOf(state, headsInFileOrder))
+    yield* itemsAmong(database, time, wants, level);
 }
 
 /** The same for all keys, without reading a value. */
 export function* headsOf(state: StoreState, time: number, level: number): Generator<ItemHead> {
-  for (const database of databasesOf(state))
+  for (const database of databasesOf(state, (table) => recordsOf(table, HEAD_ONLY)))
     yield* itemsAmong({ ...database, isHeadOnly: true }, time, () => true, level);
 }
 
-const databasesOf = (state: StoreState): Database[] =>
+const databasesOf = (state: StoreState, walk: (table: Table) => Iterable<RecordView>): Database[] =>
   state.tables
     .filter(({ database }) => database < DATABASES)
     .map((table) => ({
       state,
       database: table.database,
-      records: () => recordsOf(table, HEAD_ONLY),
+      records: () => walk(table),
       ...(table.leaseKeys === 0 && { leases: [] }),
     }));
 

@@ -19,7 +19,7 @@ import { recordAt } from '../core/engine/stored-records.ts';
 import { UNIT_BYTES } from '../core/engine/table/blocks.ts';
 import { coldBytes } from '../core/engine/totals.ts';
 import { until } from '../runtime/testing/cluster.ts';
-import { opener } from './contents.ts';
+import { itemsOf, opener } from './contents.ts';
 import { takeFull, writeFull } from './full.ts';
 import { historyOf, type KeyEvent } from './history.ts';
 import { loadFull, Replica, replicaAt } from './replica.ts';
@@ -115,6 +115,20 @@ test('an archive of cold data verifies and restores, with most values outside th
   expect(await verifyArchive(plan.archive, new Transcript())).toEqual([]);
   expect(coldBytes((await replayed(plan)).state)).toBeGreaterThan(4 * KEYS * 2000);
   expect(await restored(plan)).toEqual(await contentOf(node));
+});
+
+test('a walk over the keys reads a scratch file from its start to its end', async () => {
+  const { archive } = await (await coldNode()).backUp();
+  const { state } = await replayed(planLatest(archive));
+  const reads = vi.fn(state.slab.cold.readNow!);
+  state.slab.cold.readNow = reads;
+  const isString = (_: number, bytes: Uint8Array, from: number, to: number) =>
+    Buffer.from(bytes.subarray(from, to)).includes('string');
+  expect([...itemsOf(state, state.logTime, isString)]).toHaveLength(KEYS);
+  // The order does not tell places within 2 KiB apart.
+  const places = reads.mock.calls.map(([file, at]) => `${file} ${1000 + (at >>> 11)}`);
+  expect(places).toHaveLength(KEYS);
+  expect(places).toEqual(places.toSorted());
 });
 
 test('a backup and its verification write no scratch file, and a dropped value cannot be read', async () => {

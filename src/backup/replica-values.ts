@@ -5,8 +5,8 @@
  * 2. Scratch files have no name, so they vanish with the process, or when the store is collected.
  * 3. A standby runs for months, so a scratch file that is mostly garbage is emptied and closed.
  * 4. Without room for scratch files, the values stay in memory. A node's files are only read.
- * 5. The values of a snapshot that exceeds the budget go straight to scratch files, in the order in
- *    which a walk over the keys reads them. A load that needs no values keeps only their CRCs.
+ * 5. The values of a snapshot that exceeds the budget go straight to scratch files. A load that
+ *    needs no values keeps only their CRCs.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';

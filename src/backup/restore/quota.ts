@@ -15,7 +15,7 @@ import { CATALOG, SCRIPTS, type Settings } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { demandWhole } from '../../transfer/failure.ts';
 import { lackOf, OWN_RECORDS_SHARE } from '../../transfer/safety/room.ts';
-import { itemsOf } from '../contents.ts';
+import { headsOf } from '../contents.ts';
 import { leaveOutLost } from '../lost-values.ts';
 import { replicaAt } from '../replica.ts';
 import { settled } from './settling.ts';
@@ -150,7 +150,7 @@ async function fullestBytes(job: Job, loaded: StoreState, status: GroupStatus) {
     const state = isLoaded
       ? loaded
       : settled(leaveOutLost(await replicaAt(plan.archive, group, account.progress)));
-    for (const item of itemsOf(state, group.time, () => true, status.level)) {
+    for (const item of headsOf(state, group.time, status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
     }

@@ -2,12 +2,12 @@
 
 import { type Command, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
-import { exportSnapshots } from '../backup/export.ts';
+import { exportSnapshots } from '../backup/export/snapshots.ts';
+import { RdbFormat } from '../backup/export/to-rdb.ts';
+import { textFormat } from '../backup/export/to-text.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { causeText, demandComplete } from '../backup/incomplete.ts';
 import { Source } from '../backup/source.ts';
-import { RdbFormat } from '../backup/to-rdb.ts';
-import { textFormat } from '../backup/to-text.ts';
 import { type Access, clientOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';

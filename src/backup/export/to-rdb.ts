@@ -1,24 +1,24 @@
 /** Writes the keys of snapshots as an RDB file that Redis 7.2 and Valkey load, or as one for Redis 8.8. */
 
-import { parseDouble } from '../base/double.ts';
-import { dataTypeNamed } from '../core/apply/data-types.ts';
-import { DATA_TYPES, HOLDINGS } from '../core/apply/features.ts';
-import type { Job } from '../core/budget/job.ts';
-import { type Collection, spanOf } from '../core/commands/collection.ts';
-import type { DataType } from '../core/features/data-type.ts';
-import { hasRedis8State, storedValueOf } from '../core/features/dump/public.ts';
-import type { SourcePart } from '../core/features/gap.ts';
-import type { Addition, RdbTarget } from '../core/features/holding.ts';
-import { FileWriter } from '../core/rdb/file.ts';
-import { VERSION } from '../core/rdb/format.ts';
-import { RdbOutput } from '../core/rdb/output.ts';
-import type { Counted, Value } from '../core/rdb/writer.ts';
-import { printable } from '../terminal/quoting.ts';
-import type { Account } from '../transfer/account.ts';
-import { Pauses } from '../transfer/rdb/pauses.ts';
-import { voiceOf } from '../transfer/talk.ts';
-import type { ExportedKey, ExportFormat } from './export.ts';
-import type { SpooledSnapshot } from './spooled-snapshot.ts';
+import { parseDouble } from '../../base/double.ts';
+import { dataTypeNamed } from '../../core/apply/data-types.ts';
+import { DATA_TYPES, HOLDINGS } from '../../core/apply/features.ts';
+import type { Job } from '../../core/budget/job.ts';
+import { type Collection, spanOf } from '../../core/commands/collection.ts';
+import type { DataType } from '../../core/features/data-type.ts';
+import { hasRedis8State, storedValueOf } from '../../core/features/dump/public.ts';
+import type { SourcePart } from '../../core/features/gap.ts';
+import type { Addition, RdbTarget } from '../../core/features/holding.ts';
+import { FileWriter } from '../../core/rdb/file.ts';
+import { VERSION } from '../../core/rdb/format.ts';
+import { RdbOutput } from '../../core/rdb/output.ts';
+import type { Counted, Value } from '../../core/rdb/writer.ts';
+import { printable } from '../../terminal/quoting.ts';
+import type { Account } from '../../transfer/account.ts';
+import { Pauses } from '../../transfer/rdb/pauses.ts';
+import { voiceOf } from '../../transfer/talk.ts';
+import type { SpooledSnapshot } from '../spooled-snapshot.ts';
+import type { ExportedKey, ExportFormat } from './snapshots.ts';
 
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
 

@@ -5,23 +5,23 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
-import { Glob } from '../base/glob.ts';
-import { HOLDINGS } from '../core/apply/features.ts';
-import type { Job } from '../core/budget/job.ts';
-import type { Collection } from '../core/commands/collection.ts';
-import { type Incompleteness, incompletenessIn } from '../core/features/follow/public.ts';
-import type { Addition } from '../core/features/holding.ts';
-import { CATALOG_GROUP } from '../core/types.ts';
-import { Additions } from '../transfer/additions.ts';
-import { leasedGap } from '../transfer/files/leases.ts';
-import type { Write } from '../transfer/files/output-file.ts';
-import { hasEveryName, type Selection } from '../transfer/files/scopes.ts';
-import type { Pauses } from '../transfer/rdb/pauses.ts';
-import { CatalogScan } from './catalog-scan.ts';
-import type { Item, KeyFilter } from './contents.ts';
-import { patiently, type Taking } from './full.ts';
-import { demandComplete, standbyTextOf } from './incomplete.ts';
-import { SpooledSnapshot } from './spooled-snapshot.ts';
+import { Glob } from '../../base/glob.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
+import type { Job } from '../../core/budget/job.ts';
+import type { Collection } from '../../core/commands/collection.ts';
+import { type Incompleteness, incompletenessIn } from '../../core/features/follow/public.ts';
+import type { Addition } from '../../core/features/holding.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { Additions } from '../../transfer/additions.ts';
+import { leasedGap } from '../../transfer/files/leases.ts';
+import type { Write } from '../../transfer/files/output-file.ts';
+import { hasEveryName, type Selection } from '../../transfer/files/scopes.ts';
+import type { Pauses } from '../../transfer/rdb/pauses.ts';
+import { CatalogScan } from '../catalog-scan.ts';
+import type { Item, KeyFilter } from '../contents.ts';
+import { patiently, type Taking } from '../full.ts';
+import { demandComplete, standbyTextOf } from '../incomplete.ts';
+import { SpooledSnapshot } from '../spooled-snapshot.ts';
 
 /** Its value is null if only added elements make up the key. */
 export type ExportedKey = Pick<Item, 'database' | 'key' | 'expiresAt'> & {

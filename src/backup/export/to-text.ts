@@ -1,15 +1,15 @@
 /** Writes the keys of snapshots as JSON lines or as CSV. */
 
-import { HOLDINGS } from '../core/apply/features.ts';
-import type { Holding } from '../core/features/holding.ts';
-import type { Account } from '../transfer/account.ts';
-import { partsAround } from '../transfer/additions.ts';
-import { NOT_IN_FORMAT, type TextOutput } from '../transfer/files/text-output.ts';
-import { carriageOf } from '../transfer/paths.ts';
-import { Pauses } from '../transfer/rdb/pauses.ts';
-import { voiceOf } from '../transfer/talk.ts';
-import type { ExportFormat } from './export.ts';
-import { partsOf } from './restore/parts.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
+import type { Holding } from '../../core/features/holding.ts';
+import type { Account } from '../../transfer/account.ts';
+import { partsAround } from '../../transfer/additions.ts';
+import { NOT_IN_FORMAT, type TextOutput } from '../../transfer/files/text-output.ts';
+import { carriageOf } from '../../transfer/paths.ts';
+import { Pauses } from '../../transfer/rdb/pauses.ts';
+import { voiceOf } from '../../transfer/talk.ts';
+import { partsOf } from '../restore/parts.ts';
+import type { ExportFormat } from './snapshots.ts';
 
 export function textFormat(output: TextOutput, account: Account): ExportFormat {
   const pauses = new Pauses();

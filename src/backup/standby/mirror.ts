@@ -17,8 +17,7 @@ import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { CHANGE, ChangeLane } from '../../core/engine/change-lane.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { recordsOf } from '../../core/engine/stored-records.ts';
-import { HEAD_ONLY } from '../../core/engine/table/record.ts';
+import { headsInFileOrder } from '../../core/engine/stored-records.ts';
 import { etcdOf } from '../../core/features/etcd/public.ts';
 import { incompletenessOf } from '../../core/features/follow/public.ts';
 import { type Holding, type Mirrored, toAll, type Write } from '../../core/features/holding.ts';
@@ -387,7 +386,7 @@ export class Mirror {
     for (const [database, keys] of this.#keys.entries()) {
       if (step.kind !== 'round') {
         const table = this.#state.tables.find((it) => it.database === database);
-        const records = table ? recordsOf(table, HEAD_ONLY) : [];
+        const records = table ? headsInFileOrder(table) : [];
         if (step.kind === 'catch-up')
           yield* keys.catchUp(records, step.since, step.leftovers[database]!);
         else if (step.kind === 'copy') yield* keys.copy(records);

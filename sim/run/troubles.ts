@@ -142,7 +142,7 @@ export const TROUBLES: readonly Trouble[] = [
     groups: ONE,
     workloads: ['registers', 'floods'],
     clients: {
-      dawdlePermille: 20,
+      dawdlePermille: 50,
       keys: 3,
       pipeline: 8,
       valueBytesMax: 40_000,
@@ -174,10 +174,12 @@ export const TROUBLES: readonly Trouble[] = [
     nodes: ONE,
     groups: ONE,
     isCold: true,
-    faults: { crashMs: 250, snapshotMs: 50 },
+    faults: { crashMs: 800, snapshotMs: 200 },
     knobs: {
+      coldValueBytesMin: 8,
       snapshotSizes: { ...NODE_DEFAULTS.snapshotSizes, bufferBytesMax: 1_000, readBytesMax: 1_000 },
     },
+    aftermath: 6_000,
   },
   // Writes meet the limit of the memory.
   { nodes: [1, 1, 3], faults: { smallMemoryMs: 100 } },

@@ -99,7 +99,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
 }
 
 function observeValues(state: NodeState, probes: ProbeLedger): void {
-  const { values, groups, loading } = state;
+  const { values, groups } = state;
   probes.sometimes('value-damage-scrubbed', values.scrubFindings > 0);
   probes.sometimes('value-damage-read', awaitsRepair(state));
   probes.sometimes('value-damage-repaired', values.repairs > 0);
@@ -112,8 +112,6 @@ function observeValues(state: NodeState, probes: ProbeLedger): void {
     const isRemoved = operation?.kind === 'remove' && operation.file.endsWith('.values');
     probes.sometimes('value-file-removed', isRemoved);
   }
-  for (const { storeState } of loading)
-    probes.sometimes('stubs-loaded', storeState.slab.cold.stubs > 0);
   for (const group of groups) {
     const isBehind = group.store.appliedIndex < group.applyThrough;
     const isExported = group.files.files.some(({ exported }) => exported !== null);
@@ -179,6 +177,8 @@ function changedPhase(state: NodeState, seen: NodeSeen, probes: ProbeLedger): vo
   probes.sometimes('torn-tail-cut', isBooting && recovery?.verdict === 'torn');
   const isLost = groups.some(({ rebuild }) => rebuild?.code === 'SNAPSHOT_DAMAGED');
   probes.sometimes('state-lost', phase === 'serving' && isLost);
+  const hasStubs = groups.some(({ store }) => store.slab.cold.stubs > 0);
+  probes.sometimes('stubs-loaded', phase === 'serving' && hasStubs);
 }
 
 /** The unsynced state of one group when its node crashed. */

@@ -230,6 +230,23 @@ test('a request waits for its cold value while others go on, and followers read 
   scenario.finish();
 });
 
+test("a stale read that waits for its value is not overtaken by its connection's next write", () => {
+  const backlog = withBacklog(3);
+  const { scenario, leader } = backlog;
+  addCold(backlog, 1, ['SET', 'cold', jobOf(1)]);
+  const client = scenario.connect(leader, 'reader');
+  const revisionOf = () => scenario.replica(leader)!.store.revision;
+  const before = revisionOf();
+  scenario.stallDisk(leader, 60);
+  client.getStale('cold');
+  client.put('cold', 'new');
+  scenario.until(() => scenario.state(leader).values.waits.size === 1);
+  scenario.until(() => scenario.state(leader).values.waits.size === 0 || revisionOf() > before);
+  expect(revisionOf()).toBe(before);
+  scenario.until(() => revisionOf() > before);
+  scenario.finish();
+});
+
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
 const blockingReads = (scenario: Scenario): number[] =>
   scenario.world.nodes.map((id) => useAt(scenario, id).blockingReads);

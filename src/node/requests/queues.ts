@@ -4,7 +4,7 @@
  * 1. A connection has one queue in each group, which exists only while a request waits in it. So a wait holds
  *    up neither another connection nor a request to another group.
  * 2. Requests leave a queue in the order of their arrival. The head leaves when all its reasons have ended.
- * 3. A request that is not ordered with the connection's others, such as a stale read, waits in a side queue.
+ * 3. A request that need not wait for the connection's earlier ones, such as a stale read, waits in a side queue.
  * 4. A request that waits for the group's leader is *parked*, and so are all behind it. Only that wait can time
  *    out or overflow. Other reasons end by themselves, and clients/intake.ts limits what waits for them.
  */
@@ -13,7 +13,7 @@ import { type Millis, NEVER } from '../../base/units.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { CommonView } from '../common.ts';
 import { copyOf, type RoutedRequest } from '../group-state/batch.ts';
-import { leaderOf, type Route, type Waiting } from '../route.ts';
+import { leaderOf, type Reason, type Route, type Waiting } from '../route.ts';
 import { refuseOne, wholeOf } from './replies.ts';
 
 /** Why it is no use to wait for the group's leader, or null. */
@@ -23,6 +23,14 @@ export const lostQuorumOf = (node: CommonView, route: Route): string | null =>
 /** Whether an earlier request of the same connection waits in the group's queue, or in the named side queue. */
 export const isBehind = ({ routing }: Route, request: RoutedRequest, side: string | null) =>
   routing.queues.has(keyOf(request, side));
+
+/** The reason to wait until the connection's requests that are in the side queue now have left it. Null: it has none. */
+export function awaitSideQueue({ routing }: Route, request: RoutedRequest, side: string) {
+  const last = routing.queues.get(keyOf(request, side))?.at(-1);
+  if (last === undefined) return null;
+  const endsAt = () => (routing.queues.get(last.key)?.includes(last) ? NEVER : 0);
+  return { name: side, letsOthersPass: false, endsAt } satisfies Reason;
+}
 
 function keyOf({ requester }: RoutedRequest, side: string | null): Waiting['key'] {
   const { id } = wholeOf(requester);

@@ -15,7 +15,14 @@ import { type Group, isCatchingUp, isLeading, isTied } from '../group.ts';
 import type { RoutedRequest } from '../group-state/batch.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { ageOf } from '../replication/freshness.ts';
-import { enqueue, isBehind, park, resumeQueues, waitsUntil } from '../requests/queues.ts';
+import {
+  awaitSideQueue,
+  enqueue,
+  isBehind,
+  park,
+  resumeQueues,
+  waitsUntil,
+} from '../requests/queues.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import type { RoutingView } from './view.ts';
 
@@ -39,6 +46,8 @@ function tryEnqueue(
 ) {
   const reasons = node.reasons.splice(0);
   const side = reasons.find((it) => it.letsOthersPass)?.name ?? sideOf(connection, request);
+  const staleReads = side === null ? awaitSideQueue(route, request, STALE_SIDE) : null;
+  if (staleReads !== null) reasons.push(staleReads);
   if (reasons.length === 0 && !isBehind(route, request, side)) return false;
   const resume = (copy: RoutedRequest): void => {
     connection.slots.group[connection.slots.at(copy.slot)] = route.id;
@@ -48,9 +57,21 @@ function tryEnqueue(
   return true;
 }
 
-/** Stale reads have a side queue, because they must not wait behind a request that needs a leader. */
+/** Sends a part of a split request that has just arrived. */
+export function sendPart(node: RoutingView, route: Route, part: RoutedRequest): void {
+  const reason = route.routing.queues.size > 0 ? awaitSideQueue(route, part, STALE_SIDE) : null;
+  if (reason === null) send(node, route, part);
+  else enqueue(node, route, part, { reasons: [reason], resume: null, side: null });
+}
+
+/**
+ * Stale reads have a side queue, because they must not wait behind a request that needs a leader.
+ * Later requests still wait for them, or a read could see what its connection wrote after it.
+ */
+const STALE_SIDE = 'stale';
+
 export const sideOf = (connection: Connection, request: RoutedRequest): string | null =>
-  isStale(connection, request) ? 'stale' : null;
+  isStale(connection, request) ? STALE_SIDE : null;
 
 export const isStale = ({ slots }: Connection, { slot, operation }: RoutedRequest): boolean =>
   (slots.flags[slots.at(slot)]! & FLAG.STALE) !== 0 && isRead(operation);

@@ -27,7 +27,7 @@ import { withDrawnId } from '../spreading/group-sessions.ts';
 import { crossingDetail } from '../spreading/planner.ts';
 import { type Send, type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
 import { roomOf } from '../storage/room.ts';
-import { enter, isStale, resumeWaiting, send, sendStale } from './dispatch.ts';
+import { enter, isStale, resumeWaiting, sendPart, sendStale } from './dispatch.ts';
 import { mayHoldRequests } from './users.ts';
 import type { RoutingView } from './view.ts';
 
@@ -137,7 +137,7 @@ function routePlanned(
 ): void {
   const { planner } = node;
   const { slots, requester } = connection;
-  const toLeader: Send = (route, part) => send(node, route, part);
+  const toLeader: Send = (route, part) => sendPart(node, route, part);
   if (!isRead(request.operation))
     sendErrands(node, requester, planner.sessions.errandsFor(node, request), toLeader);
   if (typeof plan === 'number') {

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { type Check, SECONDS_WORD } from './check.ts';
 import { ctestTally, mutantsTally, simulatorTally } from './tallies.ts';
 
-const TSC = 'node node_modules/typescript-7/bin/tsc';
+const TSC = 'node node_modules/typescript/bin/tsc';
 const CRUISE = 'depcruise --config .dependency-cruiser.mjs';
 const SEEDS = 'node sim/cli/main.ts --jobs 2 --keep-going --json';
 const NODE_TEST = 'node --test-force-exit --test-reporter=spec';

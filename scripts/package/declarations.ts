@@ -1,7 +1,7 @@
 /** Writes the library's types to lib/: those of its entry points, and all that they refer to. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { API } from 'typescript-7/sync';
+import { API } from 'typescript/sync';
 
 /** The relative path in an import, an export or an imported type. */
 const REFERENCE = /(?:from |import ?\(?)['"](\.[^'"]*\.ts)['"]/g;

@@ -5,7 +5,7 @@
  * parse.ts decides how many of the following words belong to it.
  */
 import { globSync, readFileSync } from 'node:fs';
-import * as ts from 'typescript-7/ast';
+import * as ts from 'typescript/ast';
 import { parse } from '../tree/syntax.ts';
 
 /** Stands for a value that is put in at run time. */

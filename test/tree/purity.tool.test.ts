@@ -1,7 +1,7 @@
 /** The purity rules: machines use no clocks, randomness, asynchrony or locales. */
 import { readFileSync } from 'node:fs';
 
-import { ModuleKind } from 'typescript-7/sync';
+import { ModuleKind } from 'typescript/sync';
 import { describe, expect, test } from 'vitest';
 import { impurities } from './purity.ts';
 import { productFiles } from './sources.ts';

@@ -5,7 +5,7 @@
  * It reads the syntax tree, so comments and strings may mention these. Types count too, such as a
  * `Promise<void>` in a signature.
  */
-import * as ts from 'typescript-7/ast';
+import * as ts from 'typescript/ast';
 import { parse } from './syntax.ts';
 
 export type Strictness = 'machine' | 'driver';

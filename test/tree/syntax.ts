@@ -1,6 +1,6 @@
 /** Parses TypeScript for the tests that read syntax trees. The compiler runs in a process that ends with this one. */
-import type { SourceFile } from 'typescript-7/ast';
-import { API } from 'typescript-7/sync';
+import type { SourceFile } from 'typescript/ast';
+import { API } from 'typescript/sync';
 
 export const compiler = new API();
 

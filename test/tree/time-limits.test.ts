@@ -3,7 +3,7 @@
  * test takes many times as long as it does alone. A test's own limit would not allow for that.
  */
 import { readFileSync } from 'node:fs';
-import * as ts from 'typescript-7/ast';
+import * as ts from 'typescript/ast';
 import { expect, test } from 'vitest';
 import { sourceFiles } from './sources.ts';
 import { parse } from './syntax.ts';

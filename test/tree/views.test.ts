@@ -1,7 +1,7 @@
 /** The rules for the views of src/node, which src/node/common.ts explains. The import rules add the order of the folders. */
 import { globSync, readFileSync } from 'node:fs';
 
-import * as ts from 'typescript-7/ast';
+import * as ts from 'typescript/ast';
 import { expect, test } from 'vitest';
 import { parse } from './syntax.ts';
 

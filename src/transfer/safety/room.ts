@@ -8,6 +8,7 @@ import { sumOf } from '../../base/lists.ts';
 import { byShare, type RoomLimit, shareOf } from '../../core/capacity.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { shellWord } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
@@ -84,7 +85,8 @@ function raiseText(room: readonly RoomLimit[], needOf: (limit: RoomLimit) => num
     const needs = short.filter((it) => it.name === name).map((it) => needOf(it) * scaleOf(it));
     const bytes = Math.min(Math.max(...needs), name === 'quota' ? QUOTA_BYTES_MAX : Infinity);
     const setting = name === 'cache' ? 'cache-size' : name;
-    return needs.length === 0 ? [] : `\`kv config set ${setting} ${Math.ceil(bytes / MIB)}MiB\``;
+    if (needs.length === 0) return [];
+    return `\`kv config set ${shellWord(setting)} ${Math.ceil(bytes / MIB)}MiB\``;
   });
   const scarce = short.find((it) => ['memory', 'disk'].includes(it.name) && isExceeded(it));
   if (scarce !== undefined) return `Give its nodes more ${scarce.name}`;

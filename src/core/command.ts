@@ -145,6 +145,9 @@ export function writePlainCommandHead(
 /** Of a command that is known to be valid, such as one in a node's own batch. */
 export const sizeAt = (bytes: Uint8Array, at: number): number => getU32(bytes, at);
 export const operationAt = (bytes: Uint8Array, at: number): number => bytes[at + 4]!;
+/** The lengths of the key and of the value are the two words before it. */
+export const keyAtOf = (bytes: Uint8Array, at: number): number =>
+  at + PLAIN_HEAD_BYTES + ((bytes[at + FLAGS_AT]! & COMMAND_FLAG.SESSION) === 0 ? 0 : 24);
 
 /** Decodes the command at `at` into `view`. False: malformed, or not within `end`. */
 export function readCommand(

@@ -144,7 +144,8 @@ export class Fetcher implements RequestVisitor {
 
   /** Reads the cells of the collection in RECORD that the command needs. */
   #cells({ command, args, word }: Use, owner: KeyName): void {
-    if (!hasTrees(RECORD) || nameOfType(RECORD.bytes[RECORD.valueAt]!) !== command.group) return;
+    const { bytes, valueAt } = RECORD;
+    if (!hasTrees(bytes, valueAt) || nameOfType(bytes[valueAt]!) !== command.group) return;
     const { cellsAhead } = this.#node.values;
     const ahead = cellsAhead.get(this.#store) ?? new CellsAhead(this.#store);
     cellsAhead.set(this.#store, ahead);

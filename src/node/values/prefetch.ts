@@ -32,8 +32,12 @@ const mayFetch = ({ store, rebuild }: Group): boolean =>
 export function awaitValues(node: PrefetchView, route: Route, request: RoutedRequest) {
   // A follower reads the values of a write too, because it will apply that write.
   if (route.replica === null || !mayFetch(route.replica)) return null;
-  if (isHot(node, route.replica, request)) return null;
-  const fetcher = new Fetcher(node, route.replica.store).request(request);
+  return isHot(node, route.replica, request) ? null : startWait(node, route, request);
+}
+
+/** It is a function of its own, because V8 allocates the scope of its closure at each call. */
+function startWait(node: PrefetchView, route: Route, request: RoutedRequest) {
+  const fetcher = new Fetcher(node, route.replica!.store).request(request);
   if (fetcher.awaited.length === 0 && !isIncomplete(fetcher)) return null;
   const wait: ValueWait = {
     name: 'values',

@@ -58,9 +58,9 @@ export const STUB = 0xc0_0000;
 export const PLACE_BYTES = 8;
 export const FILE_BITS = 0x3fff_ffff;
 
-/** Whether the record at `at` is a string in memory. It costs less than `readRecord`. */
-export const isHotString = (bytes: Uint8Array, at: number): boolean =>
-  bytes[at + 2]! << 16 < STUB && (bytes[at + 3]! & TYPED) === 0;
+/** These two take the record at `at`, and cost less than `readRecord`. */
+export const isStub = (bytes: Uint8Array, at: number): boolean => bytes[at + 2]! << 16 >= STUB;
+export const isTypedAt = (bytes: Uint8Array, at: number): boolean => (bytes[at + 3]! & TYPED) !== 0;
 
 /** The length of a stub's value, from the length in its head and from the place before `valueAt`. */
 export const coldLength = (bytes: Uint8Array, valueAt: number, length: number): number =>
@@ -254,6 +254,10 @@ export const hasDeadline = (bytes: Uint8Array, at: number): boolean =>
 export function recordKeyAt(bytes: Uint8Array, at: number): number {
   return at + ((bytes[at + 3]! & HAS_DEADLINE) === 0 ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES);
 }
+
+/** The record must not be a stub. */
+export const recordValueAt = (bytes: Uint8Array, at: number): number =>
+  valueStart(recordKeyAt(bytes, at) + recordKeyBytes(bytes, at), getU32(bytes, at) & 0xff_ffff);
 
 /** A record to be written. Its key and its value are ranges of other bytes. */
 export interface RecordWrite {

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { BackupFile, FileWriter } from './file.ts';
@@ -25,6 +26,26 @@ async function contentOf(bytes: Buffer): Promise<Buffer> {
 test('a file of several chunks gives back its pieces', async () => {
   const pieces = [1, 2, 3].map((byte) => Buffer.alloc(700_000, byte));
   expect((await contentOf(await fileOf(pieces))).equals(Buffer.concat(pieces))).toBe(true);
+});
+
+test('a long file is read ahead, and a failed read counts only when its bytes are due', async () => {
+  const pieces = Array.from({ length: 17 }, () => randomBytes(2 ** 20));
+  const bytes = await fileOf(pieces);
+  expect((await contentOf(bytes)).equals(Buffer.concat(pieces))).toBe(true);
+
+  const place = new MemoryPlace();
+  place.files.set('file', bytes);
+  const file = await BackupFile.open(place, { name: 'file', bytes: bytes.length }, 'log');
+  const read = place.read.bind(place);
+  let reads = 0;
+  place.read = (...range) => (++reads === 1 ? read(...range) : Promise.reject(new Error('broken')));
+  const readsAtChunks: number[] = [];
+  const readAll = async () => {
+    for await (const _ of file.read(file.manifest.groups[0]!)) readsAtChunks.push(reads);
+  };
+  await expect(readAll()).rejects.toThrow('broken');
+  // The first read of 8 MiB holds seven whole chunks.
+  expect(readsAtChunks).toEqual(Array(7).fill(2));
 });
 
 test('a flip in any byte, and a cut at any length, is damage', async () => {

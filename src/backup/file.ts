@@ -251,20 +251,28 @@ export class BackupFile<Known extends Manifest = Manifest> {
     if (hash.digest('hex') !== section.sha256) throw damaged(this.path, 'has the wrong SHA-256');
   }
 
-  /** Returns a function that takes the section's next bytes. It copies only those that span two reads. */
+  /**
+   * Returns a function that takes the section's next bytes. It copies only those that span two reads.
+   * The next read runs while the caller works on the bytes of the last.
+   */
   #readerOf({ start, end }: Section): (bytes: number) => Promise<Buffer> {
     let held: Buffer = Buffer.alloc(0);
     let from = start;
+    let ahead: Promise<Buffer | null> | null = null;
+    const readNext = () => this.#read(from, Math.min(end, from + READ_BYTES));
     return async (bytes) => {
       const parts: Buffer[] = [];
       while (held.length < bytes) {
         parts.push(held);
         bytes -= held.length;
-        const next = await this.#read(from, Math.min(end, from + READ_BYTES));
+        const next = await (ahead ?? readNext());
         if (next === null) throw removed(this.path);
         if (next.length === 0) throw damaged(this.path, `is cut off at byte ${from}`);
         held = next;
         from += next.length;
+        ahead = from < end ? readNext() : null;
+        // The failure is thrown when those bytes are due.
+        ahead?.catch(() => null);
       }
       const last = held.subarray(0, bytes);
       held = held.subarray(bytes);

@@ -42,13 +42,17 @@ export class BusyLoopCheck {
     for (const group of node.groups)
       this.#progress += evictionOf(group.store)?.census.position ?? 0;
     this.#progress += node.connections.sender.execWork;
-    const isBusy = hasRetried || this.#progress !== progress || hasWork(node);
+    const isBusy = hasRetried || this.#progress !== progress || hasWork(node) || awaitsReview(node);
     if (dueAt > before + NEAR_MS || isBusy) this.#moments = 0;
     else if (node.now > before) this.#moments++;
     if (this.#moments <= MOMENTS_MAX) return;
     violate('queue-bound', `node ${node.config.id} keeps waking up with nothing to do`);
   }
 }
+
+/** A review of the value files that finds a job paused tries again in each slice, which some seeds set to 1 ms. */
+const awaitsReview = ({ config, pausedJob, values, now }: NodeState): boolean =>
+  config.reclaimMs <= NEAR_MS && pausedJob !== null && values.reviewAt <= now;
 
 function hasWork({ groups, records, now, storeBudget, connections }: NodeState): boolean {
   if (records.length > 0 || storeBudget.spent + connections.intake.budget.spent > 0) return true;

@@ -10,6 +10,7 @@ import { hasSearchWork } from '../../../src/core/features/search/index/backgroun
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { areWritesRefusedForSpace } from '../../../src/node/storage/disk-space.ts';
 import { MEMORY } from '../../../src/node/storage/memory-room.ts';
+import { roomOf } from '../../../src/node/storage/room.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { type Knobs, startSettled, startThree } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
@@ -232,6 +233,18 @@ test('groups with a home group together hold about maxmemory, however many write
   expect(usedBytes).toBeGreaterThan(0.95 * MIB);
   expect(usedBytes).toBeLessThan(1.1 * MIB);
   expect(refused(sets('home:', 10))).toEqual([]);
+  scenario.finish();
+});
+
+test('a group that has not applied its settings yet has a room under a shared maxmemory', () => {
+  const named = { ...DEFAULT_SETTINGS.named, maxmemory: MIB, spreadPrefixes: 'spread:' };
+  const { scenario, leader } = startThree({ settings: { groupCount: 5, named } });
+  const node = scenario.state(leader);
+  const group = node.groups.at(-1)!;
+  const store = { ...group.store, settings: null };
+  const room = roomOf(node, { ...group, store, room: { ...group.room, known: null } });
+  expect(room).toMatchObject({ growthRefusal: null, ceilings: null });
+  expect(room.maxmemoryBytes).toBeLessThanOrEqual(MIB);
   scenario.finish();
 });
 

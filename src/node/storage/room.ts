@@ -105,9 +105,11 @@ function measureRoom(node: LogSpaceView, group: Group): Room {
     growthRefusal === 'DISK_FULL' ? Number.NEGATIVE_INFINITY : diskRoom(node, group, heard);
   const maxmemoryBytes = maxmemoryRoom(node, group);
   const { bases } = store.ceilings;
+  // A new group's leader takes writes before it has applied the entry with its settings.
+  const maxmemory = store.settings?.named.maxmemory ?? 0;
   const dataMarginBytes = Math.min(
     node.config.diskReserveBytes * DISK_MARGIN_SHARE,
-    maxmemoryBytes < diskBytes ? marginOf(store.settings!.named.maxmemory) : MARGIN_BYTES_MAX,
+    maxmemoryBytes < diskBytes ? marginOf(maxmemory) : MARGIN_BYTES_MAX,
   );
   const ceilings: Ceilings | null =
     store.settings === null || !hasCapability(store, SINCE.ceilings)

@@ -104,6 +104,7 @@ export async function promoteStandby(fixture: Fixture): Promise<string> {
     await fixture.cluster({ size }),
   ];
   using move = new Move(source, standby);
+  await ask(source.address(1), 'LEASE', 'GRANT', 'held', '600000');
   const history = new History();
   const writing = history.write(source).catch(() => {});
   await history.more();
@@ -120,7 +121,9 @@ export async function promoteStandby(fixture: Fixture): Promise<string> {
   await move.ended();
   const lengths = await demandPrefixes(standby);
   assert.ok(Math.min(...lengths) >= before, `${lengths} of at least ${before}`);
-  assert.equal(Number(await ask(standby.address(1), 'DEL', 'lock')), 1, 'the lock stays taken');
+  assert.equal(Number(await ask(standby.address(1), 'DEL', 'held')), 1, 'a held lock stays taken');
+  // The source may have ended while this one was free.
+  await ask(standby.address(1), 'DEL', 'lock');
   const token = Number(await ask(standby.address(1), 'LEASE', 'GRANT', 'lock', '1000'));
   assert.ok(token > history.token, `the token ${token} follows ${history.token}`);
   return `it has ${Math.min(...lengths)} of ${history.steps} steps; token ${token} follows ${history.token}`;

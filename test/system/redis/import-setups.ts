@@ -153,7 +153,7 @@ async function certificates(place: Place): Promise<string> {
         [`${secure} ${trust} ${own}`, EXIT.OK, COPIED],
         [`${bare} --tls --cacertdir . --sni redis ${own}`, EXIT.OK, COPIED],
         [`${secure} --insecure ${own}`, EXIT.OK, COPIED],
-        [`${secure} ${trust} ${own}`, EXIT.PRECONDITION_FAILED, /needs a login/],
+        [`${secure} ${trust} ${own}`, EXIT.PRECONDITION_FAILED, /needs a certificate/],
         [`${secure} ${trust}`, EXIT.NOT_AUTHORISED, /certificate required.*--cert and --key/],
         [`${secure} ${own}`, EXIT.UNAVAILABLE, /self-signed.*--cacert/],
         [`${secure} --cacert redis.crt ${own}`, EXIT.UNAVAILABLE, /--sni/],

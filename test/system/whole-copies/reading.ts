@@ -256,3 +256,11 @@ export function roundDeliveries(readings: readonly Reading[]): void {
     }
   }
 }
+
+/** Redis does not tell its replicas, and so no importer, when a consumer reads a pending entry again. */
+export function dropDeliveryCounts(reading: Reading): void {
+  for (const [label, item] of reading) {
+    if (item.type !== 'stream') continue;
+    reading.set(label, { ...item, value: item.value.replace(/(?<=",-?\d+,)\d+(?=\])/g, '0') });
+  }
+}

@@ -6,7 +6,13 @@ import { latestRedis, withRedis } from '../harness/redis-server.ts';
 import { Client } from './client.ts';
 import { hasProducers } from './files.ts';
 import { demandRefusal, demandSuccess, ruleOf } from './judge.ts';
-import { type Reading, readKeys, readLibraries, roundDeliveries } from './reading.ts';
+import {
+  dropDeliveryCounts,
+  type Reading,
+  readKeys,
+  readLibraries,
+  roundDeliveries,
+} from './reading.ts';
 import type { Run } from './shell.ts';
 import { type Host, Store } from './store.ts';
 import type { Route, Trial } from './trial.ts';
@@ -102,6 +108,7 @@ async function move(trial: Trial, master: Host, entry: Host, disturb?: () => Pro
   await trial.compare(target, ruleOf(isFollowed ? PATHS.redisFollow : PATHS.redisCopy), (copy) => {
     for (const it of [reading, copy]) dropUnusedFigures(it);
     roundDeliveries([reading, copy]);
+    if (isFollowed) for (const it of [reading, copy]) dropDeliveryCounts(it);
     return reading;
   });
 }

@@ -257,10 +257,16 @@ export function roundDeliveries(readings: readonly Reading[]): void {
   }
 }
 
-/** Redis does not tell its replicas, and so no importer, when a consumer reads a pending entry again. */
-export function dropDeliveryCounts(reading: Reading): void {
+/**
+ * A cut-over compares no counters of a stream. Redis does not tell its replicas when a consumer reads a pending
+ * entry again. And Redis 8.8 lowers a group's ENTRIESREAD to the number of added entries, which Valkey and we do not.
+ */
+export function dropStreamCounters(reading: Reading): void {
   for (const [label, item] of reading) {
     if (item.type !== 'stream') continue;
-    reading.set(label, { ...item, value: item.value.replace(/(?<=",-?\d+,)\d+(?=\])/g, '0') });
+    const value = item.value
+      .replace(/(?<=",-?\d+,)\d+(?=\])/g, '0')
+      .replace(/"entries-read",[^,]+,"lag",[^,]+,/g, '');
+    reading.set(label, { ...item, value });
   }
 }

@@ -7,7 +7,7 @@ import { Client } from './client.ts';
 import { hasProducers } from './files.ts';
 import { demandRefusal, demandSuccess, ruleOf } from './judge.ts';
 import {
-  dropDeliveryCounts,
+  dropStreamCounters,
   type Reading,
   readKeys,
   readLibraries,
@@ -108,7 +108,7 @@ async function move(trial: Trial, master: Host, entry: Host, disturb?: () => Pro
   await trial.compare(target, ruleOf(isFollowed ? PATHS.redisFollow : PATHS.redisCopy), (copy) => {
     for (const it of [reading, copy]) dropUnusedFigures(it);
     roundDeliveries([reading, copy]);
-    if (isFollowed) for (const it of [reading, copy]) dropDeliveryCounts(it);
+    if (isFollowed) for (const it of [reading, copy]) dropStreamCounters(it);
     return reading;
   });
 }

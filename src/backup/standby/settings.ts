@@ -3,7 +3,8 @@
  * about each setting.
  *
  * 1. The importer copies a setting when the source changes it. At its start it copies those that the
- *    source has changed from their defaults, or since the stored position.
+ *    source has changed from their defaults, or since the stored position. The source's own former source
+ *    gets them all.
  * 2. The position has the source's settings, so a promotion can compare them without the source.
  * 3. A switch-over compares the two clusters themselves, so it also sees what an operator has changed at
  *    the standby, and what the standby has refused.
@@ -12,6 +13,7 @@ import { EXIT } from '../../base/exit.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { followRecordOf } from '../../core/features/follow/public.ts';
 import { wordsToSet } from '../../core/features/settings/public.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
@@ -24,7 +26,7 @@ import {
   type SettingValues,
   valuesFrom,
 } from '../../core/setting-table.ts';
-import type { Marks, StoredSettings } from '../../core/switch-over/marks.ts';
+import { type Marks, marksIn, type StoredSettings } from '../../core/switch-over/marks.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { Overtaken, TransferFailure } from '../../transfer/failure.ts';
@@ -77,9 +79,12 @@ function sourceSettingsIn(marks: Marks): SettingValues | null {
 export function mirroredSettings(state: StoreState, shared: Mirroring): MirroredPart {
   const { sink, account, seenSettings: seen } = shared;
   const earlier = sourceSettingsIn(sink.stored[CATALOG_GROUP]!.marks) ?? {};
-  // Where the source has always had the default, a value at the standby is its operator's choice.
+  const formerSource = marksIn(followRecordOf(state).position).get(`${CATALOG_GROUP}`)?.history;
+  const isWayBack = formerSource === sink.cluster;
+  // Where the source has always had the default, a value at a new standby is its operator's choice.
   const isDue = ([setting, value]: Assignment): boolean =>
     seen.has(setting) ||
+    isWayBack ||
     [setting.usual, earlier[setting.key] ?? value].some((it) => !isSameValue(value, it));
   const present = storedSettingsOf(state);
   let before: StoredSettings | null = null;

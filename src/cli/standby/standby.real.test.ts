@@ -113,6 +113,7 @@ test.each([
     await follow();
     await miss(async () => {
       await east.run('SET both east', 'DEL removed', 'RPUSH list last', 'EXPIRE timed 9000');
+      await east.run('SETTINGS SET sentinel-names late');
       await east.run('XADD stream 1-1 a b', ['FUNCTION', 'LOAD', LIBRARY], 'INDEX ADD late:');
       await east.lease('{a}lease', '{a}held');
       await putEtcd(east, 'late', 'value');
@@ -155,6 +156,9 @@ test.each([
       await back.step({ promote: true, force: true });
     });
     expect(`${await east.run('GET both')} ${await east.run('ACL USERS')}`).toBe('west default');
+    // The old site gets even those settings that the new site has at their defaults.
+    const names = 'SETTINGS GET sentinel-names';
+    expect(await east.run(names)).toEqual(await west.run(names));
     expect((await allOfEtcd(east)).kvs!.map(({ key }) => atob(key))).toEqual([
       'new',
       'removed',

@@ -37,6 +37,8 @@ const remarksOf = ({ history, facts }: Mark): string => JSON.stringify([history,
 export class CommandSink {
   readonly fence: Fence;
   readonly attempt: string;
+  /** The id of the cluster that is written to. */
+  readonly cluster: string;
   /** A writer has no room. Wait for `room` before the next unit. */
   isFull = false;
   readonly #writers: readonly GroupWriter[];
@@ -51,6 +53,7 @@ export class CommandSink {
   constructor(fence: Fence, statuses: readonly GroupStatus[]) {
     this.fence = fence;
     this.attempt = statuses[0]!.attempt;
+    this.cluster = statuses[0]!.cluster;
     this.#writers = statuses.map((status) => new GroupWriter(fence, status));
   }
 

@@ -258,15 +258,18 @@ export function roundDeliveries(readings: readonly Reading[]): void {
 }
 
 /**
- * A cut-over compares no counters of a stream. Redis does not tell its replicas when a consumer reads a pending
- * entry again. And Redis 8.8 lowers a group's ENTRIESREAD to the number of added entries, which Valkey and we do not.
+ * A cut-over compares no counters and no idle consumers of a stream. Redis does not tell its replicas when a consumer
+ * reads a pending entry again, or claims nothing. And Redis 8.8 lowers a group's ENTRIESREAD to the number of added
+ * entries, which Valkey and we do not.
  */
 export function dropStreamCounters(reading: Reading): void {
   for (const [label, item] of reading) {
     if (item.type !== 'stream') continue;
     const value = item.value
       .replace(/(?<=",-?\d+,)\d+(?=\])/g, '0')
-      .replace(/"entries-read",[^,]+,"lag",[^,]+,/g, '');
+      .replace(/"entries-read",[^,]+,"lag",[^,]+,/g, '')
+      .replace(/,?\["name","[^"]*","pel-count",0,"pending",\[\]\]/g, '')
+      .replaceAll('"consumers",[,', '"consumers",[');
     reading.set(label, { ...item, value });
   }
 }

@@ -128,6 +128,12 @@ export class Site {
     return refusal;
   }
 
+  /** The groups copy a setting from the catalog a moment after its change. */
+  async removeMaxmemory(): Promise<void> {
+    await this.client.call('CONFIG SET maxmemory 0');
+    await until(() => this.#stores.every(({ settings }) => settings!.named.maxmemory === 0));
+  }
+
   /** Returns a test of whether a standby has all that this site has applied by now. */
   mark(): (standby: Site) => boolean {
     const tips = this.#stores.map((it) => [`${it.config.group}`, it.appliedIndex] as const);

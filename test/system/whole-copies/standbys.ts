@@ -150,7 +150,7 @@ async function promote(trial: Trial, pair: Pair, importer: Run, isSourceGone: bo
   }
   demandSuccess(await importer.ended);
   await pair.target.site.untilPopsReturned();
-  if (mayEvict) await pair.target.site.client.call('CONFIG SET maxmemory 0');
+  if (mayEvict) await pair.target.site.removeMaxmemory();
   const rule = ruleOf(PATHS.promotion, ({ name }) => mayEvict && name.startsWith('cache:'));
   return trial.compare(pair.target, rule, (copy) => atOneMoment(reading, moments, copy, rule));
 }

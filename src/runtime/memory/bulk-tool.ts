@@ -14,7 +14,9 @@ const GROWTH = `${GROWTH_FLAG}300`;
 export function prepareBulkTool(): void {
   const { addon } = bestImplementation();
   setFlagsFromString(GROWTH);
-  const collector = openCollector(addon, [GROWTH]);
+  // Linux tells the present size only through /proc, which a tool may lack. The peak errs on the safe side.
+  const residentBytes = (): number => process.resourceUsage().maxRSS * 1024;
+  const collector = { ...openCollector(addon, [GROWTH]), residentBytes };
   const scavenger = new BufferScavenger(openBufferHeap(addon, collector, memoryLimitBytes()));
   const check = (): void => {
     const now = performance.now();

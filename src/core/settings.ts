@@ -76,6 +76,7 @@ import {
   HOME_GROUP,
   SESSION_RESULT_BYTES_MAX,
   type Settings,
+  VALUE_BYTES_MAX,
 } from './types.ts';
 
 export const SETTINGS_BYTES = 64;
@@ -475,4 +476,15 @@ export function decodeFormation(bytes: Uint8Array, at: number, end: number): For
 
 function hasOnlyVoters({ outgoing, learners }: Configuration): boolean {
   return outgoing.length === 0 && learners.length === 0;
+}
+
+/** The longest string that a client may write. */
+export function stringBytesMaxOf({ featureLevel, named }: Settings): number {
+  return featureLevel < SINCE.largeValues ? VALUE_BYTES_MAX : named.protoMaxBulkLen;
+}
+
+/** The longest value of any other kind, such as a field's value, a JSON document or a script's argument. */
+export function valueBytesMaxOf(settings: Settings): number {
+  const share = Math.floor(settings.named.requestMemoryBytes / 4);
+  return Math.min(stringBytesMaxOf(settings), Math.max(VALUE_BYTES_MAX, share));
 }

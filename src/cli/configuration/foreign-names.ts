@@ -67,7 +67,7 @@ const REDIS: readonly Row[] = [
   ['io-threads* events-per-io-thread', 'Use --net-thread, which is on by default with four cores or more.'],
   ['databases', 'There are always 16 databases. Use prefixes in keys if you need more.'],
   ['locale-collate', 'Texts are compared by their bytes. Sort them in the client for another order.'],
-  ['client-*-buffer-limit maxmemory-clients proto-max-bulk-len tracking-table-* acllog-max-len', LIMITS],
+  ['client-*-buffer-limit maxmemory-clients tracking-table-* acllog-max-len', LIMITS],
   ['tcp-* mptcp max-new-*connections-per-cycle socket-mark-id bind-source-addr', TIMERS],
 ];
 

@@ -11,7 +11,6 @@ import { spanOf } from '../../../commands/collection.ts';
 import { error, NEXT_REPLY, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { SETTING_TABLE, type Setting } from '../../../setting-table.ts';
-import { VALUE_BYTES_MAX } from '../../../types.ts';
 import { SLOW_ENTRIES_MAX } from '../activity/slow-log.ts';
 import { ADMIN, type Answer, inOrder, localCommands, SECRET } from '../local.ts';
 import type { Call } from '../state.ts';
@@ -81,7 +80,6 @@ const count = (store: Store): NodeSetting => integer(0n, I64_MAX, store);
 const CONSTANTS = {
   appendonly: 'yes',
   databases: '16',
-  'proto-max-bulk-len': `${VALUE_BYTES_MAX}`,
   'replica-read-only': 'yes',
   save: '',
 };

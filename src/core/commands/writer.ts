@@ -65,6 +65,20 @@ export class RespWriter {
     this.#line(this.#header(0x24, length, length + 2), source, from, length);
   }
 
+  /** Begins a bulk string. The caller writes its bytes with `copy` and `zeros`, and may yield between them. */
+  beginPieces(length: number): void {
+    this.#header(0x24, length, 0);
+  }
+
+  zeros(length: number): void {
+    const at = this.arena.reserve(length);
+    this.arena.bytes.fill(0, at, at + length);
+  }
+
+  endPieces(): void {
+    this.raw('\r\n');
+  }
+
   span({ source, at, bytes }: Span): void {
     this.bulk(source, at, bytes);
   }

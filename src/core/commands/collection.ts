@@ -4,6 +4,7 @@
  * A collection has a few bytes of metadata, and one or more sequences of cells. A cell has a key and
  * a value. Finding, adding and removing a cell costs a logarithm of their number.
  */
+import { equalRanges } from '../../base/copy.ts';
 import type { ExpiringFields } from './cells/expiring-fields.ts';
 import type { RespWriter } from './writer.ts';
 
@@ -12,6 +13,19 @@ export interface Span {
   readonly source: Uint8Array;
   readonly at: number;
   readonly bytes: number;
+  /**
+   * Only a cell's long value has this. Reading `source` then joins the pieces into a copy, which counts towards
+   * `request-memory`. So a command that passes by a value looks only at `bytes`.
+   */
+  readonly pieces?: Pieces | undefined;
+}
+
+/** The pieces of a long value. All but the last have `pieceBytes` bytes. */
+export interface Pieces {
+  readonly count: number;
+  readonly pieceBytes: number;
+  /** Reads one piece, which is valid until the command yields. */
+  read(piece: number): Span;
 }
 
 export const spanOf = (source: Uint8Array): Span => ({ source, at: 0, bytes: source.length });
@@ -19,7 +33,19 @@ export const viewOf = ({ source, at, bytes }: Span): Uint8Array => source.subarr
 export const copyOf = ({ source, at, bytes }: Span): Span => spanOf(source.slice(at, at + bytes));
 export const EMPTY: Span = spanOf(new Uint8Array(0));
 
-/** The limit on a cell's key, and on its value. */
+/** It makes no copy of a long value. `word` has no pieces. */
+export function equalSpans(value: Span, word: Span): boolean {
+  const { pieces } = value;
+  if (value.bytes !== word.bytes) return false;
+  for (let n = 0, from = word.at; n < (pieces?.count ?? 1); n++) {
+    const { source, at, bytes } = pieces?.read(n) ?? value;
+    if (!equalRanges(source, at, word.source, from, bytes)) return false;
+    from += bytes;
+  }
+  return true;
+}
+
+/** The limit on a cell's key, and on a value in one piece. */
 export const CELL_PART_BYTES_MAX = 8 * 1024 * 1024 + 1024;
 /** A cell's flat bytes are its key, its value and this overhead (engine/collections/quota.ts). */
 export const CELL_OVERHEAD_BYTES = 24;
@@ -133,6 +159,8 @@ export interface CollectionType {
   readonly metaBytes: number;
   /** False: the key goes when a command leaves the first sequence empty. */
   readonly staysEmpty: boolean;
+  /** A value longer than `piece-threshold` is stored in pieces. */
+  readonly hasLongValues?: true;
 }
 
 /**

@@ -5,10 +5,11 @@ import { type CollectionType, ORDER, TYPE } from './collection.ts';
 
 const { POSITION, HASH: BY_HASH, BYTES } = ORDER;
 const PLAIN = { metaBytes: 0, staysEmpty: false };
+const LONG = { ...PLAIN, hasLongValues: true } as const;
 
 /** A cell is a field and its value. Deadlines add two sequences (cells/expiring-fields.ts). */
-export const HASH: CollectionType = { code: TYPE.HASH, name: 'hash', orders: [BY_HASH], ...PLAIN };
-export const LIST: CollectionType = { code: TYPE.LIST, name: 'list', orders: [POSITION], ...PLAIN };
+export const HASH: CollectionType = { code: TYPE.HASH, name: 'hash', orders: [BY_HASH], ...LONG };
+export const LIST: CollectionType = { code: TYPE.LIST, name: 'list', orders: [POSITION], ...LONG };
 /** A cell's key is a member. */
 export const SET: CollectionType = { code: TYPE.SET, name: 'set', orders: [BY_HASH], ...PLAIN };
 
@@ -27,6 +28,7 @@ export const STREAM: CollectionType = {
   orders: [BYTES, BYTES, BYTES, BYTES, BYTES],
   metaBytes: 48,
   staysEmpty: true,
+  hasLongValues: true,
 };
 
 /** The places of a stream's sequences after the first, which has its entries. */

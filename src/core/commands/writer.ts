@@ -79,8 +79,18 @@ export class RespWriter {
     this.raw('\r\n');
   }
 
-  span({ source, at, bytes }: Span): void {
-    this.bulk(source, at, bytes);
+  span(span: Span): void {
+    const { pieces } = span;
+    if (pieces === undefined) {
+      this.bulk(span.source, span.at, span.bytes);
+      return;
+    }
+    const end = this.#header(0x24, span.bytes, span.bytes + 2) + span.bytes;
+    for (let n = 0, to = end - span.bytes; to < end; n++, to += pieces.pieceBytes) {
+      const { source, at, bytes } = pieces.read(n);
+      copyBytes(this.arena.bytes, to, source, at, bytes);
+    }
+    this.#line(end, DIGITS, 0, 0);
   }
 
   /** A bulk string with a JSON array whose only element has this text. */

@@ -11,6 +11,9 @@ import {
   type CollectionType,
   type Filler,
   PART,
+  type Pieces,
+  type Ranks,
+  type Span,
 } from '../collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
@@ -61,18 +64,42 @@ export interface CellRange {
   readonly isDown?: boolean;
 }
 
-/** Runs `write` at each cell. */
+/** Writes the bytes [from, to) of a long value as a bulk string, and pauses between its pieces. */
+export function* writePieces(
+  pieces: Pieces,
+  { from, to }: Ranks,
+  keys: KeySpace,
+  out: RespWriter,
+): Job {
+  out.beginPieces(to - from);
+  for (let next = from; next < to;) {
+    if (next > from && keys.isDue) yield;
+    const { source, at, bytes } = pieces.read(Math.floor(next / pieces.pieceBytes));
+    const skipped = next % pieces.pieceBytes;
+    const length = Math.min(bytes - skipped, to - next);
+    out.copy(source, at + skipped, length);
+    next += length;
+  }
+  out.endPieces();
+}
+
+/** Like `out.span`, for a value that has `pieces`. */
+export const writeLong = ({ pieces, bytes }: Span, keys: KeySpace, out: RespWriter): Job =>
+  writePieces(pieces!, { from: 0, to: bytes }, keys, out);
+
+/** Runs `write` at each cell, and the job that it may return. */
 export function* eachCell(
   cells: Cells,
   keys: KeySpace,
   { rank, count, isDown }: CellRange,
-  write: () => void,
+  write: () => ReturnType<Run>,
 ): Job {
   for (let n = 0; n < count; n++) {
     if (n === 0) cells.seek(rank);
     else if (isDown === true) cells.previous();
     else cells.next();
-    write();
+    const job = write();
+    if (job !== undefined) yield* job;
     if (keys.isDue) yield;
   }
 }
@@ -103,7 +130,10 @@ export function* writeCells(
     else cells.next();
     if ((parts.parts & PART.KEY) !== 0)
       out.bulk(key.source, key.at + skippedBytes, key.bytes - skippedBytes);
-    if ((parts.parts & PART.VALUE) !== 0) out.span(value);
+    if ((parts.parts & PART.VALUE) !== 0) {
+      if (value.pieces === undefined) out.span(value);
+      else yield* writeLong(value, keys, out);
+    }
     if (keys.isDue) yield;
     else if (n < count && isDown !== true && keys.slack > LEAF_WORK_MAX) {
       n += cells.writeFollowing(out, parts, count - n);

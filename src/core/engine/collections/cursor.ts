@@ -26,6 +26,7 @@ import {
   VALUE_IS_BLOB,
 } from './page.ts';
 import type { Pages } from './page-table.ts';
+import { openRun } from './runs.ts';
 
 /** What the sequences of a request share. */
 export interface Workspace {
@@ -39,6 +40,8 @@ export interface Workspace {
   readonly buffer: Uint8Array;
   /** If it is set, a cold blob counts as empty, and its address is added here instead of being read. */
   readonly unread: number[] | null;
+  /** Counts the copy of a run for the request's limit. */
+  countCopy?(bytes: number): void;
 }
 
 /** The work of finding a place in one page. */
@@ -61,6 +64,7 @@ export class Cursor {
   bytes = 0;
   /** 0: the sequence is small. */
   root = 0;
+  mayHaveRuns = false;
   readonly key = newPart();
   readonly value = newPart();
   readonly order: number;
@@ -221,7 +225,7 @@ export class Cursor {
     const flags = getU16(leaf, at + 2);
     this.readKey(this.key, leaf, at);
     const valueAt = at + this.headBytes + (flags & KEY_LENGTH);
-    if ((flags & VALUE_IS_BLOB) !== 0) this.#readBlob(value, leaf, valueAt);
+    if ((flags & VALUE_IS_BLOB) !== 0) this.readBlob(value, leaf, valueAt);
     else {
       value.source = leaf;
       value.at = valueAt;
@@ -234,7 +238,7 @@ export class Cursor {
   /** Sets `part` to the key of the cell at `at`. */
   readKey(part: Part, bytes: Uint8Array, at: number): void {
     const flags = getU16(bytes, at + 2);
-    if ((flags & KEY_IS_BLOB) !== 0) this.#readBlob(part, bytes, at + this.headBytes);
+    if ((flags & KEY_IS_BLOB) !== 0) this.readBlob(part, bytes, at + this.headBytes);
     else {
       part.source = bytes;
       part.at = at + this.headBytes;
@@ -472,10 +476,14 @@ export class Cursor {
     return same < common ? source[at + same]! - other[otherAt + same]! : bytes - length;
   }
 
-  #readBlob(part: Part, bytes: Uint8Array, at: number): void {
+  readBlob(part: Part, bytes: Uint8Array, at: number): void {
     const { pages, budget } = this.space;
-    const address = pages.addressOf(getU32(bytes, at));
     part.bytes = getU32(bytes, at + 4) | 0;
+    if (part.bytes < 0) {
+      openRun(this, part, getU32(bytes, at));
+      return;
+    }
+    const address = pages.addressOf(getU32(bytes, at));
     part.source = pages.slab.bytesAt(address);
     part.at = pages.blobAt(address, part.bytes);
     if (pages.slab.cold.stubs > 0 && pages.sizeAt(address) >= STUB) this.#borrowBlob(part, address);

@@ -7,6 +7,7 @@ import { type CollectionType, TYPE } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { BORROWED_BYTES_MAX } from '../cold/borrowed.ts';
 import type { KeyName } from '../cold/value-id.ts';
+import { workOfLongValue } from '../quota/request-memory.ts';
 import type { StoreState } from '../state.ts';
 import type { KeyHash } from '../table/key-hash.ts';
 import { HEAD_ONLY } from '../table/record.ts';
@@ -69,6 +70,10 @@ export class DraftCollections implements Workspace {
     this.budget.spent += WORK.CELL * cells;
     this.#draft.workBytes += VISIT_BYTES * cells;
     if (this.#draft.isInLongScript) this.#visitBytes += VISIT_BYTES * cells;
+  }
+
+  countCopy(bytes: number): void {
+    this.#draft.workBytes += workOfLongValue(this.#state, bytes);
   }
 
   reserve(length: number): number {

@@ -65,6 +65,7 @@ export class OpenCollection implements Collection, Owner {
     this.type = type;
     this.sequences = type.orders.map((order) => new Sequence(space, order, this));
     this.cells = this.sequences[0]!;
+    this.cells.mayHaveRuns = type.hasLongValues === true;
     this.#small = type.orders.length > 2 ? SMALL_HALF : SMALL;
     this.smallAgain = { cells: this.#small.cells / 4, bytes: this.#small.bytes / 4 };
     this.#metaBytes = type.metaBytes === 0 ? EMPTY.source : new Uint8Array(type.metaBytes);

@@ -17,10 +17,11 @@ import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
-import type { Span } from '../../commands/collection.ts';
+import { CELL_PART_BYTES_MAX, type Span } from '../../commands/collection.ts';
 import { ETCD, PAGES } from '../../types.ts';
 import { saveLocated } from '../changes.ts';
 import { tableOf } from '../databases.ts';
+import { workOfLongValue } from '../quota/request-memory.ts';
 import type { StoreState } from '../state.ts';
 import { UNIT_BYTES } from '../table/blocks.ts';
 import { PageHash } from '../table/key-hash.ts';
@@ -47,11 +48,14 @@ import {
   PAGE,
   PAGE_BYTES,
   pageBytesFor,
+  pieceBytesOf,
+  piecesOf,
   trimmedBytesOf,
 } from './page.ts';
 import { UndoLog } from './undo-log.ts';
 
 const ID_BYTES = 4;
+const ID_MAX = 0xffff_ffff;
 const ID_AT = 16;
 /** Where a page starts in its record, and where a large blob does. */
 const VALUE_AT = ID_AT + ID_BYTES;
@@ -72,6 +76,8 @@ export class Pages {
   readonly slab: Slab;
   /** The pages that the running request has created, less those that it has freed. Each request resets it. */
   requestPages = 0;
+  /** A longer value becomes a run, if its sequence may have runs. It follows from the settings. */
+  blobBytesMax = CELL_PART_BYTES_MAX;
   readonly #state: StoreState;
   readonly #undo: UndoLog;
   readonly #opened: number[] = [];
@@ -226,14 +232,28 @@ export class Pages {
   }
 
   /** Returns its id. */
-  createBlob({ source, at, bytes }: Span): number {
-    const id = this.#nextId();
+  createBlob({ source, at, bytes }: Span, id = this.#nextId()): number {
     const address = this.#allocate(id, bytes, crc32c(source, at, at + bytes));
     copyBytes(this.slab.bytesAt(address), this.blobAt(address, bytes), source, at, bytes);
     this.#table().store(address);
     this.#newBlobs.ids.push(id);
     this.#state.budget.spent += bytes;
     return id;
+  }
+
+  /** Stores the value as a run of blobs, and returns the first id. */
+  createRun(value: Span): number {
+    const { pieces, bytes } = value;
+    const pieceBytes = pieceBytesOf(bytes);
+    const first = this.#nextId(piecesOf(bytes));
+    for (let n = 0, from = 0; from < bytes; n++, from += pieceBytes) {
+      const length = Math.min(pieceBytes, bytes - from);
+      const piece = pieces?.read(n) ?? { source: value.source, at: value.at + from, bytes: length };
+      this.createBlob(piece, first + n);
+    }
+    // `createBlob` has counted each byte in full.
+    this.#state.scratch.transaction.draft.workBytes += workOfLongValue(this.#state, bytes) - bytes;
+    return first;
   }
 
   freePage(id: number): void {
@@ -373,15 +393,19 @@ export class Pages {
     return address;
   }
 
-  /** Ids count up. After 2^32 of them they start again, and skip those in use. */
-  #nextId(): number {
+  /** Returns the first of `count` consecutive ids. They count up. After 2^32 of them they start again, and skip those in use. */
+  #nextId(count = 1): number {
     const meta = this.meta();
     const bytes = this.slab.bytesAt(meta);
     const at = this.pageAt(meta) + NEXT_ID_AT;
     let id = Math.max(getU32(bytes, at), META_ID + 1);
-    while (this.addressOf(id) !== 0) id = Math.max((id + 1) >>> 0, META_ID + 1);
+    for (let end = id; end < id + count; end++) {
+      const isBeyond = end > ID_MAX;
+      if (isBeyond) end = META_ID;
+      if (isBeyond || this.addressOf(end) !== 0) id = end + 1;
+    }
     this.changePart(meta, at, 4);
-    putU32(bytes, at, (id + 1) >>> 0);
+    putU32(bytes, at, (id + count) >>> 0);
     return id;
   }
 

@@ -8,7 +8,8 @@
  *   inner   0 u32 child · 4 u32 its cells · 8 u48 their flat bytes · 14 separator
  *
  * A small sequence has leaf cells without the hash. In a page, a long key or value is a record of
- * its own, a *blob*. The cell then has its u32 id and u32 length.
+ * its own, a *blob*. The cell then has its u32 id and u32 length. A very long value is a *run* of blobs
+ * with consecutive ids. Its cell has the first id, and IS_RUN in the length.
  */
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { CELL_OVERHEAD_BYTES, ORDER } from '../../commands/collection.ts';
@@ -66,10 +67,16 @@ export const BLOB_BYTES = 8;
 export const KEY_IS_BLOB = 0x8000;
 export const VALUE_IS_BLOB = 0x4000;
 export const KEY_LENGTH = 0x3fff;
+export const IS_RUN = 0x8000_0000;
+export const BLOB_LENGTH = 0x7fff_ffff;
 /** A longer key is a blob. So is a value that makes both longer than the second limit. */
 export const PAGED_KEY_BYTES_MAX = 232;
 export const PAGED_PARTS_BYTES_MAX = 240;
 export const CELL_BYTES_MAX = CELL_HEAD_BYTES + HASH_BYTES + PAGED_PARTS_BYTES_MAX;
+
+/** The size of a run's blobs but the last. It follows from the length, so equal runs have equal blobs. */
+export const pieceBytesOf = (length: number): number => Math.min(1024 * 1024, (length + 3) >> 2);
+export const piecesOf = (length: number): number => Math.ceil(length / pieceBytesOf(length));
 
 export const CHILD = { ID: 0, COUNT: 4, BYTES: 8, SEPARATOR: 14 } as const;
 /** In ORDER.BYTES a separator is this much of a key, padded with zeros. */
@@ -113,7 +120,7 @@ export function quotaOfCell(bytes: Uint8Array, at: number, headBytes: number): n
   const end = at + getU16(bytes, at);
   let parts = end - at - headBytes;
   if ((flags & KEY_IS_BLOB) !== 0) parts += getU32(bytes, at + headBytes + 4) - BLOB_BYTES;
-  if ((flags & VALUE_IS_BLOB) !== 0) parts += getU32(bytes, end - 4) - BLOB_BYTES;
+  if ((flags & VALUE_IS_BLOB) !== 0) parts += (getU32(bytes, end - 4) & BLOB_LENGTH) - BLOB_BYTES;
   return parts + CELL_OVERHEAD_BYTES;
 }
 
@@ -121,7 +128,12 @@ export function quotaOfCell(bytes: Uint8Array, at: number, headBytes: number): n
 export function addBlobs(ids: number[], bytes: Uint8Array, at: number, headBytes: number): void {
   const flags = getU16(bytes, at + 2);
   if ((flags & KEY_IS_BLOB) !== 0) ids.push(getU32(bytes, at + headBytes));
-  if ((flags & VALUE_IS_BLOB) !== 0) ids.push(getU32(bytes, at + getU16(bytes, at) - BLOB_BYTES));
+  if ((flags & VALUE_IS_BLOB) === 0) return;
+  const valueAt = at + getU16(bytes, at) - BLOB_BYTES;
+  const first = getU32(bytes, valueAt);
+  const length = getU32(bytes, valueAt + 4);
+  const count = length < IS_RUN ? 1 : piecesOf(length & BLOB_LENGTH);
+  for (let n = 0; n < count; n++) ids.push(first + n);
 }
 
 /** Adds to the totals in the inner cell at `at`. */

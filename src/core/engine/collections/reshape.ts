@@ -23,6 +23,7 @@ import {
   CHILD,
   cutCells,
   getU48,
+  IS_RUN,
   KEY_IS_BLOB,
   LEAF_CELLS_MAX,
   PAGE,
@@ -62,7 +63,8 @@ export function insertIntoLeaf(tree: Cursor, key: Span, value: Span): void {
   const valueAt = putPart(tree, tree.headBytes, key, isKeyBlob);
   const keyBytes = valueAt - tree.headBytes;
   const isValueBlob = keyBytes + value.bytes > PAGED_PARTS_BYTES_MAX;
-  const size = putPart(tree, valueAt, value, isValueBlob);
+  const isRun = isValueBlob && tree.mayHaveRuns && value.bytes > tree.space.pages.blobBytesMax;
+  const size = isRun ? putRun(tree, valueAt, value) : putPart(tree, valueAt, value, isValueBlob);
   putU16(CELL, 0, size);
   putU16(CELL, 2, keyBytes | (isKeyBlob ? KEY_IS_BLOB : 0) | (isValueBlob ? VALUE_IS_BLOB : 0));
   if (tree.order === ORDER.HASH) putU32(CELL, CELL_HEAD_BYTES, tree.soughtHash);
@@ -100,6 +102,12 @@ function putPart({ space }: Cursor, at: number, part: Span, isBlob: boolean): nu
   }
   putU32(CELL, at, space.pages.createBlob(part));
   putU32(CELL, at + 4, part.bytes);
+  return at + BLOB_BYTES;
+}
+
+function putRun({ space }: Cursor, at: number, value: Span): number {
+  putU32(CELL, at, space.pages.createRun(value));
+  putU32(CELL, at + 4, IS_RUN + value.bytes);
   return at + BLOB_BYTES;
 }
 

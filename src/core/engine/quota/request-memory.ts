@@ -16,3 +16,12 @@ export function workBytesMaxOf({ named: { requestMemoryBytes } }: Settings, keys
   if (requestMemoryBytes === REQUEST_MEMORY.high) return TX_WORK_BYTES_MAX;
   return Math.min(TX_WORK_BYTES_MAX, ((requestMemoryBytes - KEY_BYTES * keys) / COPIES) | 0);
 }
+
+/**
+ * The `workBytes` of a long value that is stored in pieces, or of one copy of it. Neither is copied again.
+ * So these may fill `request-memory`, which has room for four values at their limit.
+ */
+export const workOfLongValue = (
+  { settings, workBytesMax }: { readonly settings: Settings | null; readonly workBytesMax: number },
+  bytes: number,
+): number => Math.floor(bytes * (workBytesMax / settings!.named.requestMemoryBytes));

@@ -25,6 +25,7 @@ import {
   removeKeys,
   VALUES,
   writeCells,
+  writeLong,
 } from '../../commands/cells/words.ts';
 import { type Cells, type Span, spanOf } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
@@ -103,17 +104,19 @@ const hsetnx = onHash((cells, args, keys, out) =>
     : out.integer(Number(cells.add(args.span(2), args.span(3)))),
 );
 
-function writeField(cells: Fields, field: Span, out: RespWriter): void {
-  if (cells.find(field)) out.span(cells.value);
-  else out.null();
+function writeField(cells: Fields, field: Span, keys: KeySpace, out: RespWriter) {
+  if (!cells.find(field)) return out.null();
+  const { value } = cells;
+  return value.pieces === undefined ? out.span(value) : writeLong(value, keys, out);
 }
 
-const hget = onHash((cells, args, _, out) => writeField(cells, args.span(2), out));
+const hget = onHash((cells, args, keys, out) => writeField(cells, args.span(2), keys, out));
 
 const hmget = onHash(function* (cells, args, keys, out): Job {
   out.array(args.count - 2);
   for (let word = 2; word < args.count; word++) {
-    writeField(cells, args.span(word), out);
+    const job = writeField(cells, args.span(word), keys, out);
+    if (job !== undefined) yield* job;
     if (keys.isDue) yield;
   }
 });
@@ -141,7 +144,9 @@ const listParts =
     return eachCell(cells, keys, all, () => {
       if (expiring.isExpired(cells.key)) return;
       if (hasFields) out.span(cells.key);
-      if (hasValues) out.span(cells.value);
+      if (!hasValues) return;
+      const { value } = cells;
+      return value.pieces === undefined ? out.span(value) : writeLong(value, keys, out);
     });
   };
 

@@ -13,6 +13,7 @@ export const JSON_DOCUMENT: StoredShape = {
   orders: [ORDER.POSITION],
   metaBytes: 0,
   staysEmpty: false,
+  hasLongValues: true,
 };
 
 /** The document must exist. Its text is valid until the document changes or its request ends. */

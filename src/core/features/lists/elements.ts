@@ -18,6 +18,7 @@ import {
   readSigned,
   VALUES,
   writeCells,
+  writeLong,
 } from '../../commands/cells/words.ts';
 import { type Cells, type Collection, copyOf, type Span } from '../../commands/collection.ts';
 import { type Events, emits, type KeyEvent, keyEvent } from '../../commands/events.ts';
@@ -133,11 +134,12 @@ const llen = onKey(LIST, (cells, _, __, out) => out.integer(cells.count));
 const seekIndex = (cells: Cells, index: number): boolean =>
   cells.seek(index < 0 ? cells.count + index : index);
 
-const lindex = onKey(LIST, (cells, args, _, out) => {
+const lindex = onKey(LIST, (cells, args, keys, out) => {
   const index = cells.count === 0 ? 0 : args.integer(2);
-  if (index === null) out.error(NOT_AN_INTEGER_TEXT);
-  else if (seekIndex(cells, index)) out.span(cells.value);
-  else out.null();
+  if (index === null) return out.error(NOT_AN_INTEGER_TEXT);
+  if (!seekIndex(cells, index)) return out.null();
+  const { value } = cells;
+  return value.pieces === undefined ? out.span(value) : writeLong(value, keys, out);
 });
 
 const lset = onKey(LIST, (cells, args, _, out) => {

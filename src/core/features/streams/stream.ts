@@ -7,9 +7,9 @@
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
-import type { Job } from '../../budget/job.ts';
+import { complete, type Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { eachCell } from '../../commands/cells/words.ts';
+import { eachCell, writePieces } from '../../commands/cells/words.ts';
 import { type Cells, type Collection, type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { RespWriter } from '../../commands/writer.ts';
@@ -92,7 +92,12 @@ export function wordsOfEntry({ source, at: start }: Span): Uint8Array[] {
 }
 
 /** Writes the current entry. The caller adds its `more` items. */
-export function writeEntry({ key, value }: Cells, keys: KeySpace, out: RespWriter, more = 0): void {
+export function writeEntry(entries: Cells, keys: KeySpace, out: RespWriter, more = 0): void {
+  const { key, value } = entries;
+  if (value.pieces !== undefined) {
+    complete(writeLongEntry(entries, keys, out, more));
+    return;
+  }
   const { source } = value;
   const words = getNumber(source, value.at);
   keys.spend(ENTRY_WORK + WORD_WORK * words);
@@ -107,6 +112,31 @@ export function writeEntry({ key, value }: Cells, keys: KeySpace, out: RespWrite
   }
 }
 
+/** The same for an entry that has pieces. It makes no copy of them, and can pause. */
+export function* writeLongEntry({ key, value }: Cells, keys: KeySpace, out: RespWriter, more = 0) {
+  const pieces = value.pieces!;
+  let at = 0;
+  const nextNumber = (): number => {
+    for (let number = 0, shift = 0; ; shift += 7) {
+      const piece = pieces.read(Math.floor(at / pieces.pieceBytes));
+      const byte = piece.source[piece.at + (at++ % pieces.pieceBytes)]!;
+      number |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return number;
+    }
+  };
+  const words = nextNumber();
+  keys.spend(ENTRY_WORK + WORD_WORK * words);
+  out.array(2 + more);
+  writeIdIn(out, key);
+  out.array(words);
+  for (let left = words; left > 0; left--) {
+    const length = nextNumber();
+    at += length;
+    yield* writePieces(pieces, { from: at - length, to: at }, keys, out);
+    if (keys.isDue) yield;
+  }
+}
+
 /** Writes an array of entries that exist. */
 export function writeEntries(
   entries: Cells,
@@ -115,7 +145,9 @@ export function writeEntries(
   out: RespWriter,
 ): Job {
   out.array(part.count);
-  return eachCell(entries, keys, part, () => writeEntry(entries, keys, out));
+  return eachCell(entries, keys, part, () =>
+    (entries.value.pieces === undefined ? writeEntry : writeLongEntry)(entries, keys, out),
+  );
 }
 
 /** `most` is 0 for no limit. */

@@ -23,7 +23,7 @@ export interface ConnectionLimits {
   readonly openWorkMax: number;
   /** Unsent reply bytes per connection. At this limit, reading pauses. */
   readonly unsentBytesMax: number;
-  /** Unsent bytes of all connections. Above this limit, those with the most are closed. */
+  /** Unsent bytes of all connections. Above this limit, clients wait (clients/flow-control.ts). */
   readonly unsentTotalBytesMax: number;
   /** Bytes of large, partly received requests on all connections. Above it, some are refused. */
   readonly partialTotalBytesMax: number;

@@ -9,6 +9,7 @@ export type CloseCause =
   | 'idle'
   | 'slow-reader'
   | 'unsent-total'
+  | 'unsent-ceiling'
   | 'protocol-error'
   | 'too-much-input'
   | 'killed'

@@ -15,6 +15,7 @@ import { largeBytes } from '../../../src/core/protocol/gather.ts';
 import { heldBytes } from '../../../src/core/protocol/resp/state.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { type Connection, unsentLimit } from '../../../src/node/clients/connection.ts';
+import { CEILING_FACTOR } from '../../../src/node/clients/flow-control.ts';
 import { windowOf } from '../../../src/node/forwarding/stream.ts';
 import type { ForwardStream } from '../../../src/node/group-state/forward-stream.ts';
 import { isThrottling } from '../../../src/node/proposals/throttle.ts';
@@ -62,7 +63,7 @@ export function checkQueueBounds(node: NodeState): void {
     if (!isThrottled || isAnySlowed) continue;
     violate('liveness', `node ${config.id} still throttles a client without a reason`);
   }
-  if (unsent > config.limits.unsentTotalBytesMax) {
+  if (unsent > CEILING_FACTOR * config.limits.unsentTotalBytesMax) {
     violate('queue-bound', `node ${config.id} has ${unsent} unsent bytes for its clients`);
   }
   if (connections.unsentBytes !== counted) {

@@ -66,16 +66,68 @@ test('a monitor that does not read is closed, and the client that it watches is 
   expect(closed).toEqual([1]);
 });
 
-test('above the total limit, the clients with the most unsent bytes are closed', () => {
+/** Clients of Redis' protocol on a node that their unread replies fill. */
+function filled(...sizes: number[]) {
+  const it = bench(...sizes.map((_, at) => at + 1));
+  const { connections, unsent } = it;
+  /** Returns how many of the client's requests the node has accepted. */
+  const send = (id: number, text: string): number => {
+    connections.receive(id, asciiBytes(text), millis(0));
+    return connections.find(id)!.requests;
+  };
+  for (const [at, size] of sizes.entries()) {
+    send(at + 1, '\r\n');
+    connections.flush(millis(0));
+    connections.intake.release(connections.find(at + 1)!);
+    connections.beginTurn(millis(0));
+    unsent.set(at + 1, size);
+  }
+  for (const connection of connections.all()) connections.markDirty(connection);
+  connections.flush(millis(0));
+  const sweep = (now: number, ...readers: number[]): void => {
+    for (const id of readers) unsent.set(id, unsent.get(id)! - 1);
+    connections.flow.closeSlowReaders(millis(now));
+    connections.beginTurn(millis(now));
+  };
+  return { ...it, send, sweep };
+}
+
+test('a full node delays clients with unread replies, and serves others one request at a time', () => {
+  const { connections, unsent, closed, send, sweep } = filled(240, 240, 240, 240, 240, 0);
+  const two = 'GET a\r\nHGET b c\r\n';
+  expect([send(1, two), send(6, two)]).toEqual([0, 1]);
+  for (let now = 100; now <= 3_000; now += 100) sweep(now, 1, 2, 3, 4, 5);
+  expect([closed, connections.find(1)!.requests]).toEqual([[], 0]);
+  unsent.set(2, 0);
+  sweep(3_100);
+  expect([closed, connections.find(1)!.requests > 0]).toEqual([[], true]);
+});
+
+test('a full node closes a client that has stopped reading, and not a larger one that reads', () => {
+  const { closed, sweep } = filled(900, 200, 20);
+  for (let now = 100; now <= 1_000; now += 100) sweep(now, 1);
+  expect(closed).toEqual([]);
+  for (let now = 1_100; now <= 3_000; now += 100) sweep(now, 1);
+  expect(closed).toEqual([2]);
+});
+
+test('far above the total limit all clients wait, until one that does not read is closed', () => {
+  const { connections, closed, send, sweep } = filled(900, 800, 0);
+  expect(send(3, 'GET a\r\n')).toBe(0);
+  for (const now of [100, 200]) sweep(now, 1);
+  expect([closed, connections.find(3)!.requests]).toEqual([[2], 1]);
+});
+
+test('at twice the total limit, the clients with the most unsent bytes are closed', () => {
   const { unsent, closed, ask, answer } = bench(1, 2, 3);
-  unsent.set(1, 600);
+  unsent.set(1, 1_200);
   answer(1, ask(1));
   // The client reads nearly everything before the node measures again.
-  unsent.set(1, 50);
-  unsent.set(2, 500);
+  unsent.set(1, 100);
+  unsent.set(2, 1_000);
   answer(2, ask(2));
   expect(closed).toEqual([]);
-  unsent.set(3, 700);
+  unsent.set(3, 1_400);
   answer(3, ask(3));
   expect(closed).toEqual([3]);
 });

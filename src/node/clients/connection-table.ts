@@ -40,7 +40,7 @@ import {
 } from './connection.ts';
 import { FlowControl } from './flow-control.ts';
 import { HttpConnections } from './http-connections.ts';
-import { Intake } from './intake.ts';
+import { Intake, PRESSURE } from './intake.ts';
 import type { Latencies } from './latencies.ts';
 import { type LoanOptions, Loans } from './loans.ts';
 import { Logins } from './logins.ts';
@@ -450,11 +450,12 @@ export class Connections {
       if (connection.isClosing && connection.slots.pending === 0 && !isBusy) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
-      } else this.loans.offer(connection);
-      if (this.flow.unsentBytes > this.#limits.unsentTotalBytesMax) this.flow.evict();
+      } else if (this.intake.pressure === PRESSURE.NONE) this.loans.offer(connection);
+      const isFull =
+        this.flow.unsentBytes + this.http.queuedBytes > this.#limits.unsentTotalBytesMax;
+      if (isFull || this.intake.pressure !== PRESSURE.NONE) this.flow.review();
     }
     clearList(this.#dirty);
-    if (this.http.queuedBytes > 0) this.http.evict();
   }
 
   /** Sends what no request has asked for. False: the caller must close the connection (rule 5). */

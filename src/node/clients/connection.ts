@@ -75,6 +75,10 @@ export class Connection {
   /** Its reads are forwarded until then (forwarding/follower-reads.ts). */
   forwardsUntil = 0;
   unsentBefore = 0;
+  /** The bytes that the client had taken at the last sweep, or -1 if none were unread. */
+  takenBytes = -1;
+  /** The last sweep at which the client had taken more, or had nothing to read. */
+  takenAt: Millis;
   /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
   unsent = 0;
   /** `unsent` when it was last found above the limit of unread replies. 0: it is below. */
@@ -113,6 +117,7 @@ export class Connection {
     this.openedAt = now;
     this.activeAt = now;
     this.heardAt = now;
+    this.takenAt = now;
   }
 }
 

@@ -260,8 +260,8 @@ test.each([
   expect(kinds(other.talk())).toEqual(['message', 'end']);
 });
 
-test('above the total of unsent bytes, the connection with the most queued is closed', () => {
-  const { bench, events, ...first } = setUp({ unsentTotalBytesMax: 4 * MIB });
+test('at twice the total of unsent bytes, the connection with the most queued is closed', () => {
+  const { bench, events, ...first } = setUp({ unsentTotalBytesMax: 2 * MIB });
   const second = dial(bench);
   for (const [side, size] of [
     [first, 3],
@@ -275,7 +275,7 @@ test('above the total of unsent bytes, the connection with the most queued is cl
   expect([first.socket.isClosed, second.socket.isClosed, bench.causes]).toEqual([
     true,
     false,
-    ['unsent-total'],
+    ['unsent-ceiling'],
   ]);
 });
 

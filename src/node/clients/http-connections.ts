@@ -4,8 +4,7 @@
  * 1. Messages wait in their streams, not in the port. So the port's queue stays short, and a large
  *    response or a stalled stream neither delays the others nor stops the reading of the connection.
  * 2. The connections with output share a turn's budget.
- * 3. Queued messages count towards the node's total of unsent bytes. Above it, the connection with
- *    the most is closed.
+ * 3. Queued messages count towards the node's total of unsent bytes (flow-control.ts).
  * 4. A gRPC client sends no call until it has the server's SETTINGS, and uses its other nodes meanwhile.
  *    So a node that cannot serve withholds that greeting. A client that sends a request anyway, such
  *    as a probe, gets it at once.
@@ -104,20 +103,9 @@ export class HttpConnections {
     else this.#counted.set(connection, bytes);
   }
 
-  /**
-   * Closes the connections with the most queued bytes, until the node is within its limit (rule 3).
-   * Call it at the end of a flush.
-   */
-  evict(): void {
-    const connections = this.#connections;
-    while (
-      this.queuedBytes > 0 &&
-      this.queuedBytes + connections.unsentBytes > this.#limits.unsentTotalBytesMax
-    ) {
-      const [worst] = [...this.#counted].reduce((most, next) => (next[1] > most[1] ? next : most));
-      connections.evicted++;
-      connections.kill(worst.id, 'unsent-total');
-    }
+  /** The connection's part of `queuedBytes`. */
+  queuedBytesOf(connection: Connection): number {
+    return this.#counted.get(connection) ?? 0;
   }
 
   /** Call it at intervals. */

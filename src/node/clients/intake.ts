@@ -10,6 +10,8 @@
  * 4. A connection waits while it is throttled, or while many of its replies are unread.
  * 5. Some estimates are guesses, such as that of a geo search. If a Redis client's large replies exceed
  *    their estimate, its limit shrinks by that factor. The limit doubles again with each smaller batch.
+ * 6. Clients wait while unsent replies fill the node (flow-control.ts, rule 2). The input of HTTP is still
+ *    parsed, because it has the windows that let its responses leave. Its reads wait instead.
  */
 import type { Millis } from '../../base/units.ts';
 import { Budget } from '../../core/budget/budget.ts';
@@ -25,6 +27,9 @@ export const CROWDED = 16;
 /** Rule 5 ignores fewer bytes of replies than this in a turn. */
 const LARGE_REPLIES_BYTES = 512 * 1024;
 
+/** How far unsent replies fill the node. */
+export const PRESSURE = { NONE: 0, FULL: 1, ALL_WAIT: 2 } as const;
+
 const RESUME = { kind: 'resume' } as const;
 
 export class Intake {
@@ -39,6 +44,9 @@ export class Intake {
   servesRedis = false;
   /** When a request last followed that of another connection. */
   sharedAt = 0;
+  pressure: number = PRESSURE.NONE;
+  /** The connections that rule 6 has stopped since the pressure last fell. */
+  readonly #delayed = new Set<Connection>();
   #lastSenderId = -1;
   readonly #queue = new Set<Connection>();
   /** The event for received bytes. It is reused for all input. */
@@ -85,6 +93,15 @@ export class Intake {
     if (this.#creditOf(connection) > 0) this.#queue.add(connection);
   }
 
+  setPressure(pressure: number): void {
+    const hasFallen = pressure < this.pressure;
+    this.pressure = pressure;
+    if (!hasFallen) return;
+    const delayed = [...this.#delayed];
+    this.#delayed.clear();
+    for (const connection of delayed) this.offer(connection);
+  }
+
   /** Call it after `sentBytes` of replies were written. */
   settle(connection: Connection, sentBytes: number): void {
     const work = connection.charges.settle(connection.slots.head);
@@ -109,6 +126,7 @@ export class Intake {
   }
 
   forget(connection: Connection): void {
+    this.#delayed.delete(connection);
     this.#queue.delete(connection);
     this.#addWork(connection, -connection.openWork);
   }
@@ -117,6 +135,11 @@ export class Intake {
     const limits = this.#limits;
     const isUnread = !this.isStopping && connection.unsent >= unreadLimit(connection, limits);
     if (connection.isThrottled || isUnread) return 0;
+    if (this.pressure !== PRESSURE.NONE && connection.protocol.http === null && !this.isStopping) {
+      this.#delayed.add(connection);
+      const mustWait = this.pressure === PRESSURE.ALL_WAIT || connection.unsent > 0;
+      return mustWait ? 0 : 1 - connection.openWork;
+    }
     const isCrowded = this.openWork - this.postponedWork >= CROWDED * limits.openWorkMax;
     const limit = isCrowded ? 1 : limits.openWorkMax;
     return Math.ceil(limit / connection.underestimate) - connection.openWork;

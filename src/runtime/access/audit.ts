@@ -37,7 +37,10 @@ const CLOSE_TEXTS: Readonly<Record<CloseCause, string>> = {
   'too-many-connections': 'this node has as many connections as it allows',
   idle: 'it was idle for longer than the setting timeout',
   'slow-reader': 'it does not read what it is sent',
-  'unsent-total': 'the unsent replies of all clients are at their limit, and it has the most',
+  'unsent-total':
+    'the unsent replies of all clients are at their limit, and it has stopped reading',
+  'unsent-ceiling':
+    'the unsent replies of all clients are at twice their limit, and it has the most',
   'protocol-error': 'it sent bytes that are no request',
   'too-much-input': 'this node has no room for the rest of its request',
   killed: 'CLIENT KILL named it',

@@ -233,6 +233,8 @@ const FIRST_LEVELS = {
   valueRepair: 9,
   /** Strings may have 512 MiB, and other values a quarter of `request-memory`. They are sent and stored in pieces. */
   largeValues: 9,
+  /** Removals and searches in a collection do not count towards `request-memory`, and compare long elements by their CRC first. */
+  leanRemovals: 9,
 };
 
 /** The first feature level that has each capability. */

@@ -50,6 +50,9 @@ export const CELL_PART_BYTES_MAX = 8 * 1024 * 1024 + 1024;
 /** A cell's flat bytes are its key, its value and this overhead (engine/collections/quota.ts). */
 export const CELL_OVERHEAD_BYTES = 24;
 
+/** A request may visit so many cells, or a script's command may. */
+export const VISITS_MAX = 16 * 1024 * 1024;
+
 export const ORDER = {
   /** Cells have no keys, and stay where they were inserted. */
   POSITION: 0,
@@ -67,6 +70,18 @@ export interface CellParts {
   readonly parts: number;
   /** So many bytes at the start of the key are left out. */
   readonly skippedBytes: number;
+}
+
+/** Where a search for a value stands. */
+export interface ValueSearch {
+  readonly value: Span;
+  readonly isDown: boolean;
+  /** The rank of the next cell, and the number of cells that the search may still visit. They must exist. */
+  rank: number;
+  left: number;
+  /** The CRC of the whole value, and those of its pieces, as far as the search has needed them. Both start empty. */
+  readonly crcs: number[];
+  readonly pieceCrcs: number[];
 }
 
 /** Adds cells to an empty sequence of a fresh collection. Nothing else may use the sequence before `end`. */
@@ -101,6 +116,13 @@ export interface Cells {
   /** Drops the current cell, which may be the copy of a cold value. */
   forgetCell(): void;
   find(key: Span): boolean;
+  /** Like `find`, but `value` is not valid afterwards. So it reads no cold value. */
+  findKey(key: Span): boolean;
+  /**
+   * Only in ORDER.POSITION: advances the search through one leaf, past the cells whose bytes, length or CRC differ.
+   * True: the cell at its rank may have the value, and is the current one. It reads no other cold value.
+   */
+  seekCandidate(search: ValueSearch): boolean;
   /** Only in ORDER.BYTES: moves to the first cell whose key is at least `key`. Returns its rank, or `count`. */
   seekFrom(key: Span): number;
   /** Only for a large sequence in ORDER.HASH: moves to the first cell whose hash is at least `hash`. */

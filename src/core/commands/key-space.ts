@@ -41,6 +41,8 @@ export interface KeySpace extends RequestMeter {
   assign(args: Arguments, word: number, fresh: Collection): void;
   /** Counted from the last `isDue`, so much work, or as many bytes of the reply, cannot make that true. */
   readonly slack: number;
+  /** Counts work that holds no memory as so many visits of cells. Only from the capability `leanRemovals` on. */
+  visit(cells: number): void;
   /** Whether 1/`share` of the request's limits on replies and on work is still unused. */
   hasRoom(share: number): boolean;
   /** What a request that drains a queue may still add to the quota. It can be negative. */

@@ -19,7 +19,7 @@ const SHORT_KEY = new Uint8Array(256);
 /** What a hash's commands use of its fields, with or without deadlines. */
 export type Fields = Pick<
   Cells,
-  'count' | 'value' | 'find' | 'put' | 'add' | 'setValue' | 'remove'
+  'count' | 'value' | 'find' | 'findKey' | 'put' | 'add' | 'setValue' | 'remove'
 >;
 
 export interface Times {
@@ -114,6 +114,10 @@ export class ExpiringFields implements Fields {
 
   find(field: Span): boolean {
     return this.#cells.find(field) && !this.isExpired(field);
+  }
+
+  findKey(field: Span): boolean {
+    return this.#cells.findKey(field) && !this.isExpired(field);
   }
 
   /** Also removes the field's deadline. `setValue` keeps it. */

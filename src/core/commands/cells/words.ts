@@ -3,6 +3,7 @@ import { I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import type { Arguments } from '../arguments.ts';
 import {
   type CellParts,
@@ -14,6 +15,7 @@ import {
   type Pieces,
   type Ranks,
   type Span,
+  VISITS_MAX,
 } from '../collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
@@ -226,11 +228,15 @@ export const multiPop = <Side extends string>(
     out.nullArray();
   };
 
+/** True: a removal would visit too many cells, so its request fails now, before there is much to undo. */
+export const refusesVisits = (keys: KeySpace, cells: number): boolean =>
+  cells > VISITS_MAX && keys.level >= SINCE.leanRemovals && !keys.charge(2 * TX_WORK_BYTES_MAX);
+
 /** Removes the cells that the words from 2 on name, and replies with their number, as HDEL and SREM do. */
 export function* removeKeys(cells: Fields, args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const before = cells.count;
   for (let word = 2; word < args.count; word++) {
-    if (cells.find(args.span(word))) cells.remove();
+    if (cells.findKey(args.span(word))) cells.remove();
     if (keys.isDue) yield;
   }
   out.integer(before - cells.count);

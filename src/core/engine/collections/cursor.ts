@@ -35,6 +35,8 @@ export interface Workspace {
   readonly hash: KeyHash;
   /** Counts cells that were visited, for the request's limit and the turn's budget. */
   visit(cells: number): void;
+  /** Takes so many visits back from the request's limit. */
+  forgetVisits?(cells: number): void;
   /** Returns the offset of `length` bytes in `buffer`, which last as long as the request. */
   reserve(length: number): number;
   readonly buffer: Uint8Array;
@@ -46,7 +48,7 @@ export interface Workspace {
 
 /** The work of finding a place in one page. */
 const PAGE_WORK = WORK.KEY / 2;
-const SEARCH_VISITS = 8;
+export const SEARCH_VISITS = 8;
 const HASH_MAX = 0x7fff_ffff;
 const CACHE_LINE = 64;
 const NONE = EMPTY.source;
@@ -147,6 +149,15 @@ export class Cursor {
 
   find(key: Span): boolean {
     return this.locate(key) && this.load();
+  }
+
+  findKey(key: Span): boolean {
+    if (!this.locate(key)) return false;
+    if ((getU16(this.leaf, this.at + 2) & VALUE_IS_BLOB) === 0) return this.load();
+    this.readKey(this.key, this.leaf, this.at);
+    this.space.budget.spent += PAGE_WORK / 4;
+    this.space.visit(1);
+    return true;
   }
 
   beginFinding(): void {

@@ -3,8 +3,9 @@
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Times } from '../../commands/cells/expiring-fields.ts';
-import { type CollectionType, TYPE } from '../../commands/collection.ts';
+import { type CollectionType, TYPE, VISITS_MAX } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { BORROWED_BYTES_MAX } from '../cold/borrowed.ts';
 import type { KeyName } from '../cold/value-id.ts';
 import { workOfLongValue } from '../quota/request-memory.ts';
@@ -21,7 +22,7 @@ const BUFFER_BYTES = 64 * 1024;
 /** So many collections of each type are kept for later requests. */
 const KEPT_MAX = 64;
 /** What a visited cell and an open sequence count for the request's limit. */
-const VISIT_BYTES = 8;
+const VISIT_BYTES = TX_WORK_BYTES_MAX / VISITS_MAX;
 const OPEN_BYTES = 512;
 
 export class DraftCollections implements Workspace {
@@ -42,6 +43,8 @@ export class DraftCollections implements Workspace {
   #keptOpen = 0;
   /** What the visits of a script's running command count for the request's limit. */
   #visitBytes = 0;
+  /** From level 9 on, visits count here and not among the draft's `workBytes`, because they hold no memory. */
+  #timeBytes = 0;
   /** The request has closed one early. */
   #hasClosed = false;
   /** An earlier request has left it open, and the running one has not used it yet. */
@@ -67,9 +70,27 @@ export class DraftCollections implements Workspace {
   }
 
   visit(cells: number): void {
+    const draft = this.#draft;
+    const bytes = VISIT_BYTES * cells;
     this.budget.spent += WORK.CELL * cells;
-    this.#draft.workBytes += VISIT_BYTES * cells;
-    if (this.#draft.isInLongScript) this.#visitBytes += VISIT_BYTES * cells;
+    if (draft.isInLongScript) this.#visitBytes += bytes;
+    if (this.#state.table.level < SINCE.leanRemovals) draft.workBytes += bytes;
+    else {
+      this.#timeBytes += bytes;
+      const isFirstExcess =
+        this.#timeBytes > TX_WORK_BYTES_MAX && this.#timeBytes - bytes <= TX_WORK_BYTES_MAX;
+      if (isFirstExcess) draft.workBytes += 2 * TX_WORK_BYTES_MAX;
+    }
+  }
+
+  forgetVisits(cells: number): void {
+    const { isInLongScript } = this.#draft;
+    const bytes = Math.min(
+      VISIT_BYTES * cells,
+      isInLongScript ? this.#visitBytes : this.#timeBytes,
+    );
+    this.#timeBytes -= bytes;
+    if (isInLongScript) this.#visitBytes -= bytes;
   }
 
   countCopy(bytes: number): void {
@@ -200,7 +221,8 @@ export class DraftCollections implements Workspace {
    * Nor do the command's visits count any longer, because the script's fuel bounds its time.
    */
   #closeUnchanged(): void {
-    this.#draft.workBytes -= this.#visitBytes;
+    if (this.#state.table.level < SINCE.leanRemovals) this.#draft.workBytes -= this.#visitBytes;
+    else this.#timeBytes -= this.#visitBytes;
     this.#visitBytes = 0;
     const open = this.#open;
     while (open.length > this.#keptOpen) {
@@ -228,12 +250,14 @@ export class DraftCollections implements Workspace {
     this.#held = open[0]!;
     key.collection = null;
     this.#used = 0;
+    this.#timeBytes = 0;
     return true;
   }
 
   end(): void {
     const open = this.#open;
     this.#visitBytes = 0;
+    this.#timeBytes = 0;
     if (open.length === 0 && !this.#hasClosed) return;
     this.#held = null;
     this.#hasClosed = false;
@@ -256,6 +280,7 @@ export class DraftCollections implements Workspace {
     collection?.release();
     if (collection !== undefined) this.#spare[collection.type.code]!.push(collection);
     this.#used = 0;
+    this.#timeBytes = 0;
   }
 
   #take(type: CollectionType, database: number): OpenCollection {

@@ -15,6 +15,7 @@ import type { Job } from '../../budget/job.ts';
 import { DATABASES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import { compactSome } from '../table/reclaim.ts';
+import { joinChildren } from './joins.ts';
 import { hasOldPages, openOldPages } from './old-pages.ts';
 import {
   addBlobs,
@@ -101,6 +102,8 @@ export function dropSubtree(pages: Pages, id: number): void {
   let count = getU16(bytes, at + PAGE.CELLS);
   if (count === STACK_IDS_MAX) {
     const full = pages.createPage();
+    // A full store must not take this page for a written collection.
+    pages.requestPages--;
     const target = pages.slab.bytesAt(full);
     const to = pages.pageAt(full);
     target[to + PAGE.LEVEL] = STACK_LEVEL;
@@ -171,6 +174,19 @@ function freeOne(pages: Pages): number {
   return 1 + freedBlobs.length - blobsBefore;
 }
 
+/** No freed page may be left, because its children may have another parent by now. */
+function* joinSparseLeaves(state: StoreState): Job {
+  const { pages, budget, slab } = state;
+  for (const id of pages.sparseParents) {
+    joinChildren(pages, id);
+    pages.commit();
+    while (pages.removeFreed()) if (slab.isFragmented()) compactSome(state, MOVES_PER_PAGE);
+    budget.spent += 4 * PAGE_BYTES;
+    if (budget.isSpent) yield;
+  }
+  pages.sparseParents.clear();
+}
+
 /** What an entry does for the pages after its commands. It yields when the budget is spent. */
 export function* endEntry(state: StoreState): Job {
   const { pages, budget } = state;
@@ -183,6 +199,7 @@ export function* endEntry(state: StoreState): Job {
   }
   pages.commit();
   while (pages.removeFreed()) if (budget.isSpent) yield;
+  if (pages.sparseParents.size > 0) yield* joinSparseLeaves(state);
   if (isUntidy && hasOldPages(state)) yield* openOldPages(state);
   while (pages.seal()) {
     // One command can move many pages, and each leaves a free slot behind.

@@ -5,11 +5,14 @@
  * 2. Its first change in an entry *opens* it: a running snapshot gets its pre-image, it leaves the
  *    digest, and its revision becomes the entry's index. `seal` computes its CRC and puts it back.
  *    So a page that many commands of an entry change is hashed once.
- * 3. While a page is open, the place of its CRC tells which request has saved all of it.
+ * 3. While a page is open, the place of its CRC tells which request has saved all of it. The negative
+ *    number of a request says that the page has that request's stash (stash.ts).
  * 4. A freed record stays until `removeFreed`. During a request, only `withRoom` moves a record.
  * 5. The work that is counted before `seal` depends only on the request and on the replicated state.
  * 6. From feature level 6 on, `seal` trims a page to about the size of its cells (ADR 0032). The work
  *    that is counted does not depend on that size.
+ * 7. From level 9 on, a removal counts no memory. A large one stashes the cells of leaves and joins no leaves, so it
+ *    saves only inner pages. That is about a tenth of the pages that it changes, which are in memory anyway.
  */
 import { assert } from '../../../base/assert.ts';
 import { getU32, putU16, putU32 } from '../../../base/bytes.ts';
@@ -29,8 +32,10 @@ import type { LargeKeys } from '../table/large-keys.ts';
 import { allocateRecord } from '../table/large-records.ts';
 import {
   CRC_AT,
+  HEAD_ONLY,
   isLarge,
   newRecordView,
+  readRecord,
   recordRevision,
   recordUnits,
   setRevision,
@@ -52,6 +57,7 @@ import {
   piecesOf,
   trimmedBytesOf,
 } from './page.ts';
+import { clearStash, stashCell } from './stash.ts';
 import { UndoLog } from './undo-log.ts';
 
 const ID_BYTES = 4;
@@ -65,6 +71,8 @@ const LARGE_VALUE_AT = 32;
 const NEXT_ID_AT = 4;
 /** A request that has saved this many ranges saves only whole pages. */
 const PARTS_MAX = 64;
+/** The highest byte of a negative 32-bit number is at least this. */
+const NEGATIVE = 0x80;
 
 /** Ids in the order of their use. The first `committed` belong to earlier requests. */
 class IdList {
@@ -76,6 +84,12 @@ export class Pages {
   readonly slab: Slab;
   /** The pages that the running request has created, less those that it has freed. Each request resets it. */
   requestPages = 0;
+  /** A collection is removing cells (rule 7). */
+  isRemoving = false;
+  /** The number of cells that the running request has stashed. */
+  stashedCells = 0;
+  /** The ids of the pages whose children `endEntry` must try to join. Their order changes nothing. */
+  readonly sparseParents = new Set<number>();
   /** A longer value becomes a run, if its sequence may have runs. It follows from the settings. */
   blobBytesMax = CELL_PART_BYTES_MAX;
   readonly #state: StoreState;
@@ -104,6 +118,12 @@ export class Pages {
   /** Whether rule 6 is in force. */
   get areTrimmed(): boolean {
     return this.#state.table.level >= SINCE.leanCollections;
+  }
+
+  /** Whether the running removal is a large one of rule 7. */
+  get isStashing(): boolean {
+    const hasLevel = this.#state.table.level >= SINCE.leanRemovals;
+    return this.isRemoving && this.#undo.count >= PARTS_MAX && hasLevel;
   }
 
   /** Pages and blobs. */
@@ -169,6 +189,19 @@ export class Pages {
     return this.slab.offsetAt(address) + (isLarge(length) ? LARGE_VALUE_AT : VALUE_AT);
   }
 
+  /** False: the blob's bytes have another CRC. It reads only the head of the record, which a stub has too. */
+  mayHaveCrc(id: number, length: number, crc: number): boolean {
+    const { blocks } = this.slab;
+    const address = this.addressOf(id);
+    const at = (address & blocks.unitMask) * UNIT_BYTES;
+    if (blocks.viewAt(address).getInt32(at + CRC_AT, true) === crc) return true;
+    if (length !== PAGE_BYTES) return false;
+    // The CRC of a blob that old-pages.ts has trimmed lacks the zeros.
+    readRecord(this.slab.bytesAt(address), at, this.#record, HEAD_ONLY);
+    this.#record.bytes = this.#id;
+    return this.#record.valueBytes !== length;
+  }
+
   /** Call it before a page's cells grow to `used` bytes. Returns the page's address, which may be new. */
   withRoom(address: number, used: number, growsAtEnd = false): number {
     const size = this.sizeAt(address);
@@ -185,9 +218,10 @@ export class Pages {
     return moved;
   }
 
-  /** Opens a page without changing it. */
+  /** Opens a page or a blob without changing it. A new blob has a real CRC, which rule 3 would misread. */
   touch(address: number): void {
-    this.#open(address);
+    const revision = recordRevision(this.slab.blocks.viewAt(address), this.slab.offsetAt(address));
+    if (revision !== this.#state.appliedIndex + 1) this.#open(address);
   }
 
   /** Call it before a page changes. Returns its offset. */
@@ -195,7 +229,9 @@ export class Pages {
     if (this.#open(address)) return this.pageAt(address);
     const at = this.slab.offsetAt(address);
     this.#undo.save(address, at + VALUE_AT, this.sizeAt(address));
-    putU32(this.slab.bytesAt(address), at + CRC_AT, this.#request);
+    const bytes = this.slab.bytesAt(address);
+    if (bytes[at + CRC_AT + 3]! >= NEGATIVE) this.#clearStash(address);
+    putU32(bytes, at + CRC_AT, this.#request);
     this.#hold(PAGE_BYTES);
     return at + VALUE_AT;
   }
@@ -221,6 +257,10 @@ export class Pages {
   /** Takes `cells` cells out of a leaf. They are the bytes [from, to). */
   cutCells(address: number, from: number, to: number, cells: number): void {
     const page = this.pageAt(address);
+    if (this.#undo.count >= PARTS_MAX && this.isStashing && !this.#open(address)) {
+      this.#stash(address, from, cells);
+      return;
+    }
     if (cells !== 1) this.change(address);
     else if (this.#needsRow(address)) this.#undo.noteCut(address, page, from);
     cutCells(this.slab.bytesAt(address), page, from, to, cells);
@@ -305,6 +345,8 @@ export class Pages {
     }
     let address = this.addressOf(id);
     if (address === 0) return true;
+    const mark = (address & this.slab.blocks.unitMask) * UNIT_BYTES + CRC_AT;
+    if (this.slab.bytesAt(address)[mark + 3]! >= NEGATIVE) this.#clearStash(address);
     let size = PAGE_BYTES;
     if (this.areTrimmed && id !== META_ID) {
       size = trimmedBytesOf(this.slab.bytesAt(address), this.pageAt(address));
@@ -343,7 +385,28 @@ export class Pages {
     this.#state.hooks.pageChanging?.(this.#state, address);
     const isOpen = recordRevision(words, at) === this.#state.appliedIndex + 1;
     if (!isOpen) this.#openFirst(address, at);
-    return isOpen && words.getInt32(at + CRC_AT, true) === this.#request;
+    const mark = words.getInt32(at + CRC_AT, true);
+    // A commit cannot pause, so it leaves its stashes to the next request that opens the page, or to `seal`.
+    if (mark < 0 && mark !== -this.#request) this.#clearStash(address);
+    return mark === this.#request;
+  }
+
+  /** The leaf is open, and the request has not saved all of it. */
+  #stash(address: number, at: number, cells: number): void {
+    const words = this.slab.blocks.viewAt(address);
+    const page = this.pageAt(address);
+    const mark = page - VALUE_AT + CRC_AT;
+    if (words.getInt32(mark, true) >= 0) this.#undo.noteStash(address, page, this.sizeAt(address));
+    words.setInt32(mark, -this.#request, true);
+    for (let left = cells; left > 0; left--) stashCell(this.slab.bytesAt(address), page, at);
+    this.stashedCells += cells;
+    this.#state.budget.spent += (WORK.KEY / 2) * cells;
+  }
+
+  #clearStash(address: number): void {
+    const bytes = this.slab.bytesAt(address);
+    clearStash(bytes, this.pageAt(address), this.sizeAt(address));
+    putU32(bytes, this.slab.offsetAt(address) + CRC_AT, 0);
   }
 
   /** Rule 2. */
@@ -449,6 +512,7 @@ export class Pages {
   /** Counts bytes that were copied, and that the request holds until it ends. */
   #hold(bytes: number): void {
     this.#state.budget.spent += bytes;
+    if (this.isRemoving && this.#state.table.level >= SINCE.leanRemovals) return;
     this.#state.scratch.transaction.draft.workBytes += bytes;
   }
 
@@ -458,6 +522,7 @@ export class Pages {
     this.#freedPages.committed = this.#freedPages.ids.length;
     this.#freedBlobs.committed = this.#freedBlobs.ids.length;
     this.#isChanged = false;
+    this.stashedCells = 0;
     this.#request = (this.#request % 0x3fff_ffff) + 1;
   }
 }

@@ -3,7 +3,8 @@
  *
  * 1. A full page splits in the middle. At either end of the tree it stays full, and the new cell
  *    starts a page. So a queue fills its pages.
- * 2. A page that a removal leaves less than half full joins a sibling, if both fit into 7/8 of one.
+ * 2. A page that a removal leaves less than half full joins a sibling, if both fit into 7/8 of one. The leaves
+ *    of a large removal do so at the end of the entry, where a join needs no undo (rule 7 of page-table.ts).
  * 3. The root keeps its id.
  */
 
@@ -13,6 +14,7 @@ import { copyBytes } from '../../../base/copy.ts';
 import { CELL_OVERHEAD_BYTES, ORDER, type Span } from '../../commands/collection.ts';
 import { type Cursor, newPart } from './cursor.ts';
 import { dropSubtree } from './garbage.ts';
+import { FULL, fillOf, tryJoin } from './joins.ts';
 import {
   addBlobs,
   addToChild,
@@ -35,9 +37,6 @@ import {
   setFill,
   VALUE_IS_BLOB,
 } from './page.ts';
-
-/** The bytes of a full page, as the rules count it. */
-const FULL = 1024;
 
 /** The cell that is being inserted, and the cells of a page that splits. Neither holds state. */
 const CELL = new Uint8Array(CELL_BYTES_MAX);
@@ -310,54 +309,19 @@ export function rebalance(tree: Cursor): void {
 function joinSibling(tree: Cursor, depth: number): boolean {
   const { pages } = tree.space;
   const address = tree.addresses[depth]!;
-  if (2 * fillOf(tree, address) >= FULL) return false;
+  if (2 * fillOf(pages, address) >= FULL) return false;
   const parent = tree.addresses[depth - 1]!;
-  const bytes = pages.slab.bytesAt(parent);
-  const body = pages.pageAt(parent) + PAGE.BODY;
-  const at = body + tree.slots[depth - 1]! * tree.childBytes;
-  if (at > body && tryJoin(tree, parent, at - tree.childBytes)) return true;
-  const end = body + getU16(bytes, body - PAGE.BODY + PAGE.USED);
-  return at + tree.childBytes < end && tryJoin(tree, parent, at);
-}
-
-/** From 0 to FULL. */
-function fillOf({ space: { pages } }: Cursor, address: number): number {
-  const bytes = pages.slab.bytesAt(address);
-  const page = pages.pageAt(address);
-  const byBytes = getU16(bytes, page + PAGE.USED);
-  if (bytes[page + PAGE.LEVEL] !== 0) return byBytes;
-  return Math.max(byBytes, getU16(bytes, page + PAGE.CELLS) * (FULL / LEAF_CELLS_MAX));
-}
-
-/** Moves the next child into that of the parent's cell at `at`. */
-function tryJoin(tree: Cursor, parent: number, at: number): boolean {
-  const { pages } = tree.space;
+  if (depth === tree.depth && pages.isStashing) {
+    pages.sparseParents.add(pages.idAt(parent));
+    return false;
+  }
   const { childBytes } = tree;
   const bytes = pages.slab.bytesAt(parent);
-  const next = at + childBytes;
-  const first = pages.addressOf(getU32(bytes, at));
-  const gone = pages.addressOf(getU32(bytes, next));
-  if (8 * (fillOf(tree, first) + fillOf(tree, gone)) > 7 * FULL) return false;
-  const kept = pages.withRoom(first, BODY_BYTES);
-  const left = pages.slab.bytesAt(kept);
-  const right = pages.slab.bytesAt(gone);
-  const leftAt = pages.change(kept);
-  const rightAt = pages.pageAt(gone);
-  const used = getU16(left, leftAt + PAGE.USED);
-  const moved = getU16(right, rightAt + PAGE.USED);
-  const to = leftAt + PAGE.BODY + used;
-  copyBytes(left, to, right, rightAt + PAGE.BODY, moved);
-  if (left[leftAt + PAGE.LEVEL] !== 0) {
-    const { SEPARATOR } = CHILD;
-    copyBytes(left, to + SEPARATOR, bytes, next + SEPARATOR, childBytes - SEPARATOR);
-  }
-  const cells = getU16(left, leftAt + PAGE.CELLS) + getU16(right, rightAt + PAGE.CELLS);
-  setFill(left, leftAt, cells, used + moved);
-  const page = pages.change(parent);
-  pages.freePage(getU32(bytes, next));
-  addToChild(bytes, at, getU32(bytes, next + CHILD.COUNT), getU48(bytes, next + CHILD.BYTES));
-  cutCells(bytes, page, next, next + childBytes, 1);
-  return true;
+  const body = pages.pageAt(parent) + PAGE.BODY;
+  const at = body + tree.slots[depth - 1]! * childBytes;
+  if (at > body && tryJoin(pages, childBytes, parent, at - childBytes)) return true;
+  const end = body + getU16(bytes, body - PAGE.BODY + PAGE.USED);
+  return at + childBytes < end && tryJoin(pages, childBytes, parent, at);
 }
 
 /** While the root has one child, it takes that child's place. */

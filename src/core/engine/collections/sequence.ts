@@ -16,14 +16,16 @@ import {
   type Filler,
   ORDER,
   type Span,
+  type ValueSearch,
 } from '../../commands/collection.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { Cursor, type Workspace } from './cursor.ts';
+import { Cursor, SEARCH_VISITS, type Workspace } from './cursor.ts';
 import { dropTree, linkRoot } from './garbage.ts';
 import { skipOthers, writeFollowing } from './leaf-loops.ts';
 import { CELL_HEAD_BYTES, PAGE, VALUE_IS_BLOB } from './page.ts';
 import { PageFiller } from './page-filler.ts';
 import { addToPath, cutFromLeaf, cutRange, insertIntoLeaf, rebalance } from './reshape.ts';
+import { moveToCandidate } from './value-search.ts';
 
 const ROOM_BYTES_MIN = 128;
 /** Fewer cells do not pay for a view of a small sequence. */
@@ -89,6 +91,10 @@ export class Sequence extends Cursor implements Cells {
     return count;
   }
 
+  seekCandidate(search: ValueSearch): boolean {
+    return moveToCandidate(this, search) && this.load();
+  }
+
   put(key: Span, value: Span): boolean {
     if (this.add(key, value)) return true;
     this.setValue(value);
@@ -131,15 +137,21 @@ export class Sequence extends Cursor implements Cells {
   }
 
   remove(): void {
+    const { pages } = this.space;
     if (this.isSmall) this.#cutSmall(1);
     else if (this.end - this.start > getU16(this.leaf, this.start)) {
+      pages.isRemoving = true;
       cutFromLeaf(this, 1);
       rebalance(this);
+      pages.isRemoving = false;
       this.#shrinkIfFew();
     } else {
       const { rank } = this;
       this.removeRange(rank, rank + 1);
     }
+    // A cell is removed only once, so the search for it need not count towards the limit on visits.
+    if (pages.stashedCells > 0 && this.order !== ORDER.POSITION)
+      this.space.forgetVisits?.(SEARCH_VISITS + 1);
     this.#owner.touch();
   }
 
@@ -150,7 +162,9 @@ export class Sequence extends Cursor implements Cells {
       this.moveTo(from);
       this.#cutSmall(to - from);
     } else {
+      this.space.pages.isRemoving = true;
       cutRange(this, from, to);
+      this.space.pages.isRemoving = false;
       this.#shrinkIfFew();
     }
     this.#owner.touch();

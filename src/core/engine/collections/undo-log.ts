@@ -3,13 +3,14 @@ import { getU16 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import type { Slab } from '../table/slab.ts';
 import { addToChild, cutCells, openCell } from './page.ts';
+import { restoreStash } from './stash.ts';
 
 const BYTES_KEPT = 64 * 1024;
 const ROWS_KEPT = 1024;
 
 /** A row has its kind, the record's address, an offset in its region, and two numbers. */
 const ROW = 5;
-const KIND = { BYTES: 0, TOTALS: 1, INSERTED: 2, CUT: 3 } as const;
+const KIND = { BYTES: 0, TOTALS: 1, INSERTED: 2, CUT: 3, STASH: 4 } as const;
 
 /** A move has the number of rows before it, the old and the new address, and both records' bytes. */
 const MOVE = 5;
@@ -59,6 +60,11 @@ export class UndoLog {
     this.#rows[rest + 1] = page;
   }
 
+  /** The leaf at `page` will keep the cells that it loses (stash.ts). One row stands for all of them. */
+  noteStash(address: number, page: number, pageBytes: number): void {
+    this.#rows[this.#add(KIND.STASH, address, page)] = pageBytes;
+  }
+
   /** A page has moved into a larger record. It stays there when its changes are taken back. */
   noteMove(from: number, to: number, oldBytes: number, newBytes: number): void {
     const moves = this.#moves;
@@ -104,6 +110,7 @@ export class UndoLog {
     const first = rows[row + 3]!;
     if (kind === KIND.TOTALS) addToChild(bytes, at, -first, -rows[row + 4]!);
     else if (kind === KIND.INSERTED) cutCells(bytes, rows[row + 4]! + shift, at, at + first, 1);
+    else if (kind === KIND.STASH) restoreStash(bytes, at, first);
     else {
       if (kind === KIND.CUT) openCell(bytes, rows[row + 4]! + shift, at, first);
       this.#restore(bytes, at, first);

@@ -387,6 +387,10 @@ export class StoreCall implements Translation, KeySpace {
     this.#draft.budget.spent += work;
   }
 
+  visit(cells: number): void {
+    this.#draft.collections.visit(cells);
+  }
+
   charge(bytes: number): boolean {
     const draft = this.#draft;
     draft.workBytes += bytes;

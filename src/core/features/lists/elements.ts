@@ -1,12 +1,10 @@
 /** The commands of lists that do not block. */
-import { equalRanges } from '../../../base/copy.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import {
   COUNTED_CELLS,
   countOption,
-  LEAF_WORK_MAX,
   multiPop,
   NOT_POSITIVE,
   ONE_CELL,
@@ -15,12 +13,11 @@ import {
   RANGE_OF_CELLS,
   rankRange,
   readAtLeast,
-  readSigned,
   VALUES,
   writeCells,
   writeLong,
 } from '../../commands/cells/words.ts';
-import { type Cells, type Collection, copyOf, type Span } from '../../commands/collection.ts';
+import { type Cells, type Collection, copyOf } from '../../commands/collection.ts';
 import { type Events, emits, type KeyEvent, keyEvent } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -40,6 +37,7 @@ import {
 } from '../../commands/row.ts';
 import { LIST } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
+import { linsert, lpos, lrem } from './searches.ts';
 
 export const SIDES = ['LEFT', 'RIGHT'] as const;
 export type Side = (typeof SIDES)[number];
@@ -171,105 +169,6 @@ const withRange =
     cells.removeRange(0, from);
     return out.raw('+OK\r\n');
   };
-
-/** Most elements differ in their first bytes, and only longer ones cost more than their visit. */
-const VISITED_BYTES_MAX = 256;
-
-function isAt({ value }: Cells, { source, at, bytes }: Span, keys: KeySpace): boolean {
-  if (value.bytes !== bytes) return false;
-  if (bytes > VISITED_BYTES_MAX) keys.charge(bytes >>> 2);
-  return equalRanges(value.source, value.at, source, at, bytes);
-}
-
-/** Passes following elements that differ, unless the job could be due among them. Returns their number. */
-const skipOthers = (cells: Cells, element: Span, keys: KeySpace, most = cells.count): number =>
-  element.bytes <= VISITED_BYTES_MAX && keys.slack > LEAF_WORK_MAX
-    ? cells.skipOthers(element, most)
-    : 0;
-
-function* linsert(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const place = args.oneOf(2, ['BEFORE', 'AFTER']);
-  if (place === null) return out.error(SYNTAX_ERROR_TEXT);
-  const cells = keys.collection(args, 1, LIST)?.cells;
-  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
-  const pivot = args.span(3);
-  for (let has = cells.seek(0), rank = 0; has; has = cells.next(), rank++) {
-    if (isAt(cells, pivot, keys)) {
-      cells.insert(place === 'BEFORE' ? rank : rank + 1, args.span(4));
-      return out.integer(cells.count);
-    }
-    if (keys.isDue) yield;
-    rank += skipOthers(cells, pivot, keys);
-  }
-  out.integer(cells.count === 0 ? 0 : -1);
-}
-
-function* lrem(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const wanted = args.integer(2);
-  if (wanted === null) return out.error(NOT_AN_INTEGER_TEXT);
-  const cells = keys.collection(args, 1, LIST)?.cells;
-  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
-  const element = args.span(3);
-  const isDown = wanted < 0;
-  let removed = 0;
-  let rank = isDown ? cells.count - 1 : 0;
-  for (let has = cells.seek(rank); has;) {
-    if (isAt(cells, element, keys)) {
-      cells.remove();
-      if (++removed === Math.abs(wanted)) break;
-      has = cells.seek(isDown ? --rank : rank);
-    } else {
-      rank += isDown ? -1 : 1 + skipOthers(cells, element, keys);
-      has = isDown ? cells.previous() : cells.next();
-    }
-    if (keys.isDue) yield;
-  }
-  out.integer(removed);
-}
-
-const ZERO_RANK =
-  "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
-  'or use negative to start from the end of the list';
-
-/** The options of LPOS, or the text of an error. A count of -1 was not given. */
-function readSearch(args: Arguments): { RANK: number; COUNT: number; MAXLEN: number } | string {
-  const search = { RANK: 1, COUNT: -1, MAXLEN: 0 };
-  for (let word = 3; word < args.count; word += 2) {
-    const option = args.oneOf(word, ['RANK', 'COUNT', 'MAXLEN']);
-    if (option === null || word + 1 === args.count) return SYNTAX_ERROR_TEXT;
-    const value = option === 'RANK' ? readSigned(args, word + 1) : readAtLeast(args, word + 1, 0);
-    if (typeof value !== 'number') return value ?? `ERR ${option} can't be negative`;
-    if (option === 'RANK' && value === 0) return ZERO_RANK;
-    search[option] = value;
-  }
-  return search;
-}
-
-function* lpos(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const search = readSearch(args);
-  if (typeof search === 'string') return out.error(search);
-  const cells = keys.collection(args, 1, LIST)?.cells;
-  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
-  const element = args.span(2);
-  const isDown = search.RANK < 0;
-  const visits = Math.min(search.MAXLEN || cells.count, cells.count);
-  const most = search.COUNT === 0 ? visits : Math.abs(search.COUNT);
-  const { mark } = out;
-  let skipped = Math.abs(search.RANK) - 1;
-  let found = 0;
-  cells.seek(isDown ? cells.count - 1 : 0);
-  for (let n = 0; n < visits && found < most; n++) {
-    if (isAt(cells, element, keys) && skipped-- <= 0) {
-      out.integer(isDown ? cells.count - 1 - n : n);
-      found++;
-    } else if (!isDown) n += skipOthers(cells, element, keys, visits - 1 - n);
-    if (isDown) cells.previous();
-    else cells.next();
-    if (keys.isDue) yield;
-  }
-  if (search.COUNT >= 0) out.insertHeader(mark, 'array', found);
-  else if (found === 0) out.null();
-}
 
 const AFTER_NUMKEYS: KeyWords = [0, 0, 0, 1];
 const ADDS = GROWS | SHALLOW | BLIND;

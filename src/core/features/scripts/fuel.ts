@@ -8,6 +8,7 @@
  * 3. Where it cannot pause, rule 2 adds nothing once its slice is over. So its turn still ends.
  * 4. From level 8 on, each stored key that a long script finds first also raises what it may use in all.
  *    So a script that walks the store goes further, and an endless loop over a few keys ends as early.
+ * 5. From level 9 on, so does each stored element that a large removal takes, and without a limit.
  *
  * All of that depends on the script's own fuel, so every replica pauses it at the same places.
  */
@@ -19,6 +20,8 @@ export const BUDGETS_PER_LONG_REQUEST = 64;
 /** Rule 4: so many keys raise the request's limit by a budget, up to the second number of budgets. */
 export const KEYS_PER_FURTHER_BUDGET = 1_000;
 export const BUDGETS_PER_WALK = 256;
+/** Rule 5. Removing a member from both trees of a large sorted set takes less. */
+const FUEL_PER_REMOVED_CELL = 4_000;
 /** So many keys earn one more budget. */
 export const KEYS_PER_BUDGET = 2_000;
 export const SLICES_PER_BUDGET = 16;
@@ -58,6 +61,13 @@ export class Fuel {
 
   beginSlice(used: number): void {
     this.sliceEnd = used + this.#slice;
+  }
+
+  /** Rule 5. */
+  noteRemoved(cells: number): void {
+    const further = cells * FUEL_PER_REMOVED_CELL;
+    this.most += further;
+    this.#mostMax += further;
   }
 
   /** A command has ended, and has found `keys` stored keys. Returns the fuel that this adds. */

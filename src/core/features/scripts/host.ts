@@ -88,6 +88,8 @@ export class Host implements ScriptHost {
   #outBefore = 0;
   #spentBefore = 0;
   #keysBefore = 0;
+  /** The request's stashed cells that have raised the fuel, or that were stashed before the running command. */
+  #stashedBefore = 0;
   /** The script while it is paused. */
   readonly #paused = { fuel: 0, canPause: () => true };
 
@@ -111,6 +113,7 @@ export class Host implements ScriptHost {
     const { budget, scratch } = this.#state;
     const { fuel } = this;
     this.#keysBefore = scratch.transaction.draft.foundKeys;
+    this.#stashedBefore = this.#state.pages.stashedCells;
     this.#spentBefore = budget.spent;
     budget.limit = fuel.mayBeLong
       ? budget.spent + WORK.FUEL * (fuel.sliceEnd - fuel.granted + script.fuel)
@@ -145,6 +148,7 @@ export class Host implements ScriptHost {
 
   pass(script: RunningScript): Cost {
     this.#keysBefore = this.#state.scratch.transaction.draft.foundKeys;
+    this.#stashedBefore = this.#state.pages.stashedCells;
     this.#spentBefore = this.#state.budget.spent;
     return this.#costOf(RUN.DONE, script);
   }
@@ -161,8 +165,12 @@ export class Host implements ScriptHost {
 
   /** `run` says how far the command has come. */
   #costOf(run: number, script: RunningScript): Cost {
-    const { budget, scratch } = this.#state;
+    const { budget, scratch, pages } = this.#state;
     const { fuel } = this;
+    if (pages.stashedCells > this.#stashedBefore && fuel.mayBeLong) {
+      fuel.noteRemoved(pages.stashedCells - this.#stashedBefore);
+      this.#stashedBefore = pages.stashedCells;
+    }
     const cost = Math.ceil((budget.spent - this.#spentBefore) / WORK.FUEL);
     const used = fuel.granted - script.fuel + cost;
     const isDue = run === RUN.PAUSED || (run === RUN.DONE && used >= fuel.sliceEnd);

@@ -258,7 +258,7 @@ export function* endOfIds(args: Arguments, first: number, keys: KeySpace, end = 
 
 /** Returns whether the entry was there. */
 export function removeEntry(stream: Collection, id: Id): boolean {
-  if (!stream.cells.find(entryKey(id))) return false;
+  if (!stream.cells.findKey(entryKey(id))) return false;
   stream.cells.remove();
   if (id > deletedIdOf(stream)) putIdInView(stream.meta, META.DELETED_ID, id);
   return true;

@@ -7,6 +7,7 @@
 import { equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
+import { SINCE } from '../../capabilities.ts';
 import { type Collection, EMPTY, type Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { Group, groupsOf } from './groups.ts';
@@ -20,15 +21,17 @@ export const POLICY_SYNTAX = `[${POLICIES.join(' | ')}]`;
 export const VISITING_POLICIES = ['DELREF', 'ACKED'] as const;
 
 const VISIT_WORK = 2 * WORK.KEY;
-/** Groups times entries can be any number of visits, so each also counts for the request's limit. */
+/** Groups times entries can be any number of visits, so each also counts for the request's limit, as so many cells. */
+const VISITED_CELLS = 8;
+/** Below level 9, a group and one more entry of a run of pending ones count so many bytes. */
 const VISIT_BYTES = 64;
-/** Passing one more entry of a run of pending ones counts this much. */
 const PASSED_BYTES = 2;
 
 /** The group lacks its name, so it must not be saved. */
 function groupAt(stream: Collection, rank: number, keys: KeySpace): Group {
   keys.spend(VISIT_WORK);
-  keys.charge(VISIT_BYTES);
+  if (keys.level < SINCE.leanRemovals) keys.charge(VISIT_BYTES);
+  else keys.visit(VISITED_CELLS);
   groupsOf(stream).seek(rank);
   return Group.current(stream, EMPTY);
 }
@@ -73,7 +76,7 @@ export function* trimWithReferences(stream: Collection, count: number, keys: Key
     for (let { from, to } = group.pendingRanks(first, last); from < to; to--) {
       group.pending.seek(to - 1);
       const id = idIn(group.pending.key);
-      if (cells.find(entryKey(id))) group.acknowledge(id);
+      if (cells.findKey(entryKey(id))) group.acknowledge(id);
       keys.spend(VISIT_WORK);
       if (keys.isDue) yield;
     }
@@ -109,7 +112,7 @@ function* passPending(group: Group, first: Id, stop: Id, keys: KeySpace) {
   let passed = 0;
   let hasBoth = from < to && pending.seek(from) && cells.seek(rank);
   while (hasBoth && endsWithId(pending.key, cells.key)) {
-    keys.charge(PASSED_BYTES);
+    if (keys.level < SINCE.leanRemovals) keys.charge(PASSED_BYTES);
     if (keys.isDue) yield;
     hasBoth = ++passed < to - from && pending.next() && cells.next();
   }

@@ -7,7 +7,7 @@ import { copyBytes } from '../../../base/copy.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Sorter } from '../../commands/cells/sorter.ts';
-import { fillerOf } from '../../commands/cells/words.ts';
+import { fillerOf, refusesVisits } from '../../commands/cells/words.ts';
 import {
   type Cells,
   type Collection,
@@ -121,6 +121,7 @@ export function* removeRanks(zset: Collection, from: number, to: number, keys: K
   const { cells } = zset;
   const ordered = orderedOf(zset);
   if (to - from === cells.count) cells.removeRange(0, to);
+  else if (refusesVisits(keys, to - from)) return;
   else {
     for (let rank = from; rank < to; rank++) {
       if (rank === from) ordered.seek(from);

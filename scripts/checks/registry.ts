@@ -200,6 +200,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-latency', run: 'node bench/main.ts --compare redis --rate 2000,20000', short: '--rounds 1 --seconds 10' },
   { name: 'bench-memory', run: 'node bench/main.ts memory', short: '' },
   { name: 'bench-backlog', run: 'node bench/main.ts backlog', short: '--only strings,list --strings-mib 1024 --list-mib 768 --memory-mib 512' },
+  { name: 'bench-large', run: 'node bench/main.ts large', short: '--rounds 1 --jobs 64000' },
   { name: 'bench-gigabyte', run: 'node bench/memory/gigabyte.ts', short: '' },
   { name: 'bench-throughput', run: 'node bench/main.ts throughput' },
   { name: 'bench-profile', run: 'node bench/main.ts profile', short: '' },

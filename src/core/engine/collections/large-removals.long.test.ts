@@ -186,6 +186,8 @@ test.each([
       return store;
     }) as [ColdReplica, ColdReplica];
     cold.spill();
+    // A write brings the stream's own record back to memory.
+    for (const { replica } of [hot, cold]) reply(replica, 'XADD s * f v');
     for (const [words, result, reads] of SEARCHES) {
       const [inMemory, onDisk] = [hot, cold].map(({ replica, cold: values }) => {
         replica.state.budget.spent = 0;

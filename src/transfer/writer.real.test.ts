@@ -4,7 +4,7 @@ import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { LoneNode } from '../backup/testing/backup-stage.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { HOST } from '../runtime/testing/ports.ts';
-import { Upload } from './writer.ts';
+import { KeyWriter, Upload } from './writer.ts';
 
 const to = { db: 0, key: Buffer.from('large') };
 const elements = Array.from({ length: 8 }, (_, n) => Buffer.alloc(100_000, n));
@@ -71,4 +71,30 @@ test.each(['~* -lease', '~* -rename', '~large'])('a user with %s can write one',
   onTestFinished(() => client.close());
   await (await begin(node, client)).upload.finish({});
   expect([await node.run('KEYS *'), await node.run('LLEN large')]).toEqual([['large'], 8]);
+});
+
+test.each([
+  ['one group', 1, '+@all'],
+  ['several groups', 3, '+@all'],
+  ['a user who may not run MSET', 1, '+@all -mset'],
+])('all keys of a batch are written and counted once, with %s', async (_, groupCount, rules) => {
+  const node = await LoneNode.boot({ groupCount });
+  await node.run(`ACL SETUSER ann on nopass ~* ${rules}`);
+  await node.run('RPUSH k0 replaced');
+  await node.run('SET k2 replaced EX 9000');
+  const access = { tls: null, login: { user: 'ann', password: 'any' } };
+  const writer = await KeyWriter.open([{ host: HOST, port: node.ports.port }], 30_000, access);
+  onTestFinished(() => writer.close());
+  const keys = Array.from({ length: 40 }, (_, n) => ({
+    to: { db: n % 2, key: Buffer.from(`k${n}`) },
+    part: { type: 'string', value: Buffer.from(`${n}`) } as const,
+    expiry: n === 4 ? { expiresAtMs: 4e12 } : {},
+  }));
+  let written = 0;
+  await writer.writeAll(keys, (count) => {
+    written += count;
+  });
+  expect([written, await node.run('DBSIZE')]).toEqual([40, 20]);
+  expect(await node.run('MGET k0 k1 k2 k4 k38')).toEqual(['0', null, '2', '4', '38']);
+  expect([await node.run('TTL k2'), await node.run('PEXPIRETIME k4')]).toEqual([-1, 4e12]);
 });

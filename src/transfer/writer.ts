@@ -27,13 +27,15 @@ import { KEY_BYTES_MAX } from '../core/types.ts';
 import { printable } from '../terminal/quoting.ts';
 import { Batcher, refusalIn } from './batcher.ts';
 import { CollectionCommands, KEY, type Template } from './commands.ts';
-import { isPassing, TransferFailure } from './failure.ts';
+import { isPassing, TransferFailure, unlessRefused } from './failure.ts';
 import { hasExpiringFields, type Part } from './parts.ts';
 
 const REQUEST_BYTES = 512 * 1024;
 /** What a word counts beyond its bytes. It bounds the elements of a request. */
 const WORD_BYTES = 64;
 const LIMITS = { commands: Infinity, words: REQUEST_BYTES / WORD_BYTES, bytes: REQUEST_BYTES };
+/** Strings join one MSET if the key and the value together have at most so many bytes. */
+const SMALL_BYTES = 512;
 const STAGED_TTL_MS = 600_000;
 const FULL = 'the quota is used up, or `maxmemory`. Raise it with `kv config set`.';
 
@@ -44,8 +46,16 @@ export interface Destination {
   readonly onlyIfMissing?: boolean;
 }
 
+export interface WholeKey {
+  readonly to: Pick<Destination, 'db' | 'key'>;
+  readonly part: Part;
+  readonly expiry: Expiry;
+}
+
 export class KeyWriter {
   readonly #client: ApexClient;
+  /** The cluster has refused an MSET: it has several groups or little room, or the user lacks the right. */
+  #isMsetRefused = false;
 
   private constructor(client: ApexClient) {
     this.#client = client;
@@ -69,6 +79,33 @@ export class KeyWriter {
     const upload = this.begin(to);
     for (const part of parts) await upload.add(part);
     return await upload.finish(expiry);
+  }
+
+  /**
+   * Writes about a thousand different keys in any order, and ends as `allEnded` does. Small strings without
+   * an expiry share an MSET, which costs both sides far less than a request for each.
+   */
+  async writeAll(keys: Iterable<WholeKey>, onWritten: (keys: number) => void): Promise<void> {
+    const one = ({ to, part, expiry }: WholeKey) =>
+      this.write(to, [part], expiry).then(() => onWritten(1));
+    const many = async (db: number, strings: readonly WholeKey[]): Promise<void> => {
+      const words: (string | Uint8Array)[] = ['MSET'];
+      for (const { to, part } of strings) words.push(to.key, (part as { value: Uint8Array }).value);
+      const reply = await this.#client.call(words, { db }).catch(throwFailure).catch(unlessRefused);
+      if (reply !== null) return onWritten(strings.length);
+      this.#isMsetRefused = true;
+      await allEnded(strings.map(one));
+    };
+    const byDatabase = Map.groupBy(keys, ({ to, part, expiry }) => {
+      const isSmall = part.type === 'string' && to.key.length + part.value.length <= SMALL_BYTES;
+      const isLasting = (expiry.expiresAtMs ?? expiry.ttlMs) === undefined;
+      return isSmall && isLasting && !this.#isMsetRefused ? to.db : null;
+    });
+    await allEnded(
+      [...byDatabase].flatMap<Promise<void>>(([db, all]) =>
+        db === null ? all.map(one) : many(db, all),
+      ),
+    );
   }
 
   /** Begins to write a key whose parts come one by one. Check each with `whyTooLarge`. */

@@ -22,6 +22,7 @@ import {
   type Note,
   plainName,
   type ReadRecord,
+  type RecordPages,
   shown,
   timeText,
 } from './records.ts';
@@ -90,7 +91,7 @@ interface Header {
   readonly names: readonly string[];
 }
 
-export async function* readCsv(file: TextFile, note: Note): AsyncGenerator<ReadRecord> {
+export async function* readCsv(file: TextFile, note: Note): RecordPages {
   const header = await findHeader(file, note);
   const { delimiter, rowEnds, cells, names } = header;
   // If the header has spaces around its names, they are layout.
@@ -110,13 +111,16 @@ export async function* readCsv(file: TextFile, note: Note): AsyncGenerator<ReadR
   const source = Readable.from(after(header.offset, file.chunks()), { highWaterMark: 1 });
   source.on('error', (error) => parser.destroy(error)).pipe(parser);
   const isName = (cell: string, at: number): boolean => plainName(cell) === (names[at] ?? '');
-  try {
-    for await (const row of parser as AsyncIterable<string[]>) {
-      const line = starts.shift()!;
+  function* recordsFrom(first: string[]): Generator<ReadRecord> {
+    for (let unread: string[] | null = first; unread !== null; unread = parser.read()) {
+      const [row, line] = [unread, starts.shift()!];
       if (line === header.line || row.every((cell) => cell.trim() === '')) continue;
       if (row.every(isName)) note('header', `line ${line} repeats the header, and is ignored`);
       else yield atLine(line, () => recordOf(row, header, line, note));
     }
+  }
+  try {
+    for await (const row of parser as AsyncIterable<string[]>) yield recordsFrom(row);
   } catch (error) {
     throw error instanceof CsvError ? faultOf(error, header, next) : error;
   } finally {

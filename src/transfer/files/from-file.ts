@@ -1,16 +1,17 @@
 /** Imports a file. The first pass only checks it, so a faulty file changes nothing. rounds.ts orders the later ones. */
 
 import { Glob } from '../../base/glob.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
 import type { Declaration } from '../../core/features/search/public.ts';
 import { countText, sizeText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
 import { listKey } from '../listed-gaps.ts';
 import { hasExpiringFields, type Part, QUEUE_TYPES, whyAltered, whyTooLarge } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
-import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
+import type { KeyWriter, Upload, WholeKey } from '../writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';
-import { bufferOf, FileFault, type Note, type ReadRecord } from './records.ts';
+import { FileFault, type Note, type ReadRecord, type RecordPages } from './records.ts';
 import { Rounds } from './rounds.ts';
 import type { TextFile } from './text-file.ts';
 
@@ -48,7 +49,7 @@ export interface RecordSource {
   readonly declarations?: readonly Declaration[];
   /** Whether a pass has found that `kv standby go-back` wrote the file. */
   readonly hasSavedWrites?: boolean;
-  records(pass: Pass): AsyncGenerator<ReadRecord>;
+  pages(pass: Pass): RecordPages;
 }
 
 /** Reads the records of a text file. If `wanted` is null, the content decides the format. */
@@ -63,7 +64,7 @@ export const textRecords = (
   get position() {
     return file.position;
   },
-  async *records({ label, note, wants, isLast }) {
+  async *pages({ label, note, wants, isLast }) {
     const start: string = (await file.chunks().next()).value;
     const format = wanted ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
     // A pass for queues may stop early, so it must not replace the declarations.
@@ -71,14 +72,16 @@ export const textRecords = (
     const onLost = (): void => {
       this.hasSavedWrites = true;
     };
-    const records =
+    const pages =
       format === 'csv' ? readCsv(file, note) : readJsonLines(file, note, declarations, onLost);
-    for await (const record of records) {
-      const { key, part, db } = record;
-      const isWanted = wants?.(key) ?? true;
-      if (isWanted) yield record;
-      const reason = isWanted && isLast ? whyAltered(part) : null;
+    const takes = ({ key, part, db }: ReadRecord): boolean => {
+      if (wants?.(key) === false) return false;
+      const reason = isLast ? whyAltered(part) : null;
       if (reason !== null) listKey(account, { key, type: part.type, reason }, db);
+      return true;
+    };
+    for await (const page of pages) {
+      yield Iterator.from(page).filter(takes);
       account.progress.show(label, file.position, file.size, sizeText);
     }
     this.declarations = declarations;
@@ -103,7 +106,7 @@ export class FileImport {
   readonly #file: RecordSource;
   readonly #wish: FileWish;
   /** The pending writes, by database and key. The writes of one batch may be applied in any order. */
-  readonly #batch = new Map<string, () => Promise<unknown>>();
+  readonly #batch = new Map<string, WholeKey>();
   readonly #rounds = new Rounds();
   #flushedAt = 0;
 
@@ -115,60 +118,64 @@ export class FileImport {
   /** Checks the whole file, and throws FileFault. */
   async check(note: Note): Promise<void> {
     let first: ReadRecord | null = null;
-    for await (const record of this.#records('checking', note, this.#wish.isDryRun)) {
-      const { line, key, part, end } = record;
-      first ??= record;
-      const tooLarge = whyTooLarge(key, part);
-      if (tooLarge !== null) throw new FileFault(`${tooLarge}, which is the limit`, line);
-      if (this.#wish.db !== null && record.db !== first.db) {
-        const cause = `it is for database ${record.db}, and ${this.#file.unit} ${first.line} for ${first.db}`;
-        throw new FileFault(`${cause}. --db needs a file with one database`, line);
+    for await (const page of this.#pages('checking', note, this.#wish.isDryRun))
+      for (const record of page) {
+        const { line, key, part, end } = record;
+        first ??= record;
+        const tooLarge = whyTooLarge(key, part);
+        if (tooLarge !== null) throw new FileFault(`${tooLarge}, which is the limit`, line);
+        if (this.#wish.db !== null && record.db !== first.db) {
+          const cause = `it is for database ${record.db}, and ${this.#file.unit} ${first.line} for ${first.db}`;
+          throw new FileFault(`${cause}. --db needs a file with one database`, line);
+        }
+        const db = this.#wish.db ?? record.db;
+        this.databases.add(db);
+        this.#rounds.add(record);
+        if (end === 'last') this.keys++;
       }
-      const db = this.#wish.db ?? record.db;
-      this.databases.add(db);
-      this.#rounds.add(record);
-      if (end === 'last') this.keys++;
-    }
   }
 
   async write(writer: KeyWriter, written: WrittenKeys): Promise<void> {
     for (const round of this.#rounds.all) {
       const label = round === 0 ? 'importing' : `importing each ${QUEUE_TYPES[round - 1]}`;
-      const records = this.#records(label, () => {}, round === 0);
+      const pages = this.#pages(label, () => {}, round === 0);
       this.#flushedAt = 0;
-      await this.#writeRound(this.#rounds.select(round, records), writer, written);
+      await this.#writeRound(this.#rounds.select(round, pages), writer, written);
     }
   }
 
-  async #writeRound(records: AsyncIterable<ReadRecord>, writer: KeyWriter, written: WrittenKeys) {
+  async #writeRound(pages: RecordPages, writer: KeyWriter, written: WrittenKeys) {
     let upload: Upload | null = null;
     let endsAt: number | null = null;
-    for await (const { key, part, expiresAt, end, db } of records) {
-      const to = { db: this.#wish.db ?? db, key };
-      const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
-      const isWhole = end === 'last' && upload === null;
-      const isExpired = isPast(expiresAt) || (isWhole && hasNoFieldLeft(part));
-      endsAt = earliestEnd(earlierOf(upload === null ? null : endsAt, expiresAt), part);
-      if (isExpired && end === 'last') this.expired++;
-      else if (end === 'last') await written.add(to.db, key, endsAt);
-      if (isExpired || end === 'gone') {
-        await upload?.abandon();
-        upload = null;
-      } else if (isWhole) {
-        await this.#add(`${to.db} ${bufferOf(key).toString('latin1')}`, () =>
-          writer.write(to, [part], expiry),
-        );
-      } else {
-        await this.#flush();
-        upload ??= writer.begin(to);
-        await upload.add(part);
-        if (end === 'more') continue;
-        await upload.finish(expiry);
-        this.imported++;
-        upload = null;
+    for await (const page of pages)
+      for (const { key, part, expiresAt, end, db } of page) {
+        const to = { db: this.#wish.db ?? db, key };
+        const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
+        const isWhole = end === 'last' && upload === null;
+        const isExpired = isPast(expiresAt) || (isWhole && hasNoFieldLeft(part));
+        endsAt = earliestEnd(earlierOf(upload === null ? null : endsAt, expiresAt), part);
+        if (isExpired && end === 'last') this.expired++;
+        else if (end === 'last') await written.add(to.db, key, endsAt);
+        if (isExpired || end === 'gone') {
+          await upload?.abandon();
+          upload = null;
+        } else if (isWhole) {
+          const name = `${to.db} ${latin1(key)}`;
+          if (this.#batch.has(name)) await this.#flush(writer);
+          this.#batch.set(name, { to, part, expiry });
+          const bytes = this.#file.position - this.#flushedAt;
+          if (this.#batch.size >= BATCH.keys || bytes >= BATCH.fileBytes) await this.#flush(writer);
+        } else {
+          await this.#flush(writer);
+          upload ??= writer.begin(to);
+          await upload.add(part);
+          if (end === 'more') continue;
+          await upload.finish(expiry);
+          this.imported++;
+          upload = null;
+        }
       }
-    }
-    await this.#flush();
+    await this.#flush(writer);
   }
 
   get summary(): string {
@@ -176,23 +183,18 @@ export class FileImport {
     return `imported ${countText(this.imported, 'key')}${expired}`;
   }
 
-  async #add(name: string, write: () => Promise<unknown>): Promise<void> {
-    if (this.#batch.has(name)) await this.#flush();
-    this.#batch.set(name, write);
-    const bytes = this.#file.position - this.#flushedAt;
-    if (this.#batch.size >= BATCH.keys || bytes >= BATCH.fileBytes) await this.#flush();
-  }
-
-  async #flush(): Promise<void> {
-    await allEnded([...this.#batch.values()].map((write) => write().then(() => this.imported++)));
+  async #flush(writer: KeyWriter): Promise<void> {
+    await writer.writeAll(this.#batch.values(), (keys) => {
+      this.imported += keys;
+    });
     this.#batch.clear();
     this.#flushedAt = this.#file.position;
   }
 
-  #records(label: string, note: Note, isLast: boolean): AsyncGenerator<ReadRecord> {
+  #pages(label: string, note: Note, isLast: boolean): RecordPages {
     const { pattern } = this.#wish;
     const glob = new Glob(Buffer.from(pattern));
     const wants = pattern === '*' ? null : (key: Uint8Array) => glob.matches(key, 0, key.length);
-    return this.#file.records({ label, note, wants, isLast });
+    return this.#file.pages({ label, note, wants, isLast });
   }
 }

@@ -8,7 +8,7 @@ import type { DataType } from '../../core/features/data-type.ts';
 import type { Declaration } from '../../core/features/search/public.ts';
 import { isOneValue, type KeyType, type Part, whyNoValue } from '../parts.ts';
 import { whyInvalid } from '../search-indexes.ts';
-import { itemsIn } from './json-items.ts';
+import { type Item, itemsIn } from './json-items.ts';
 import { StreamLines } from './json-stream.ts';
 import {
   bytesOf,
@@ -28,6 +28,7 @@ import {
   FileFault,
   type Note,
   type ReadRecord,
+  type RecordPages,
   shown,
   timeIn,
 } from './records.ts';
@@ -41,15 +42,19 @@ const LOST =
 
 const DECLARATION = /^\{\s*"search"\s*:\s*\[/;
 
+/** A string as an export writes it, if no character needs an escape. Such a line needs no parser of JSON. */
+const PLAIN_STRING =
+  /^\{"db":(\d|1[0-5]),"key":"([ !#-[\]-\ud7ff]*)","type":"string","value":"([ !#-[\]-\ud7ff]*)"(?:,"expiresAt":"(\d{4}-[\d:.TZ-]+)")?\}$/;
+
 /** The lines that declare a search index or an alias are added to `declarations`. Each line with `lost` calls `onLost`. */
 export async function* readJsonLines(
   file: TextFile,
   note: Note,
   declarations: Declaration[] = [],
   onLost = (): void => {},
-): AsyncGenerator<ReadRecord> {
+): RecordPages {
   const parser = new KeyLines(note);
-  for await (const items of itemsIn(file)) {
+  function* recordsIn(items: readonly Item[]): Generator<ReadRecord> {
     for (const [given, line] of items) {
       // This also drops the byte-order mark of a file that was appended.
       const text = given.trim();
@@ -62,6 +67,7 @@ export async function* readJsonLines(
       } else if (text !== '') yield parser.read(text, line);
     }
   }
+  for await (const items of itemsIn(file)) yield recordsIn(items);
   parser.end();
 }
 
@@ -78,6 +84,20 @@ class KeyLines {
   }
 
   read(text: string, line: number): ReadRecord {
+    const plain = this.#open === null ? PLAIN_STRING.exec(text) : null;
+    if (plain !== null) {
+      const part = { type: 'string', value: Buffer.from(plain[3]!) } as const;
+      const time = plain[4];
+      const expiresAt = time === undefined ? null : atLine(line, () => timeIn(time, this.#note));
+      return {
+        line,
+        db: Number(plain[1]),
+        key: Buffer.from(plain[2]!),
+        part,
+        expiresAt,
+        end: 'last',
+      };
+    }
     const record = atLine(line, () => this.recordOf(new Fields(jsonOf(text), 'the line'), line));
     this.#open = record.end === 'more' ? record : null;
     return record;
@@ -194,6 +214,7 @@ function jsonOf(text: string): Json {
 
 function typeOf(text: string): KeyType {
   const name = text.trim().toLowerCase() || 'string';
+  if (name === 'string') return name;
   const aliased = DATA_TYPES.find((each) => each.form === 'whole' && each.asText?.alias === name);
   const type = aliased?.shape.name ?? KEY_TYPE_NAMES.find((each) => each.toLowerCase() === name);
   if (type !== undefined) return type;

@@ -29,8 +29,10 @@ export class Fields {
   }
 
   optional(name: string): Json {
-    const [, value = null] = this.#unread.get(name.toLowerCase()) ?? [];
-    this.#unread.delete(name.toLowerCase());
+    if (this.#unread.size === 0) return null;
+    const plain = name.toLowerCase();
+    const value = this.#unread.get(plain)?.[1] ?? null;
+    this.#unread.delete(plain);
     return value;
   }
 

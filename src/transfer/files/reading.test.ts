@@ -22,7 +22,8 @@ async function read(reader: typeof readCsv, content: string | Buffer, encoding =
   let text = '';
   try {
     const file = await TextFile.of(handle, encoding);
-    for await (const record of reader(file, () => {})) text += jsonLine(record);
+    for await (const page of reader(file, () => {}))
+      for (const record of page) text += jsonLine(record);
     return text;
   } catch (error) {
     if (!(error instanceof FileFault)) throw error;
@@ -195,4 +196,27 @@ test.each([
   [stream(['1-0'], { pending: [{ id: '1-0', group: 'g', consumer: 'c' }] }), /^1: the group/],
 ])('the JSON %j is refused: %s', async (content, message) => {
   expect(await read(readJsonLines, content)).toMatch(message);
+});
+
+test('a string in the form of an export reads as it does in any other form of JSON', async () => {
+  const text = fc.string({ unit: fc.constantFrom(...'a"\\\t\x7fé\u2028😀,}') });
+  const time = fc.constantFrom(
+    '2090-01-02T03:04:05.000Z',
+    '2090-13-02T03:04:05.000Z',
+    '2090-01-02',
+  );
+  const lines = fc.tuple(fc.nat(17), text, text, fc.option(time), fc.boolean());
+  const property = fc.asyncProperty(lines, async ([db, key, value, expiresAt, isOpen]) => {
+    const before = isOpen ? '{"key":"k","type":"set","value":["a"],"more":true}\n' : '';
+    const line = JSON.stringify({
+      db,
+      key,
+      type: 'string',
+      value,
+      ...(expiresAt && { expiresAt }),
+    });
+    const spaced = await read(readJsonLines, `${before}{ ${line.slice(1)}`);
+    expect(await read(readJsonLines, before + line)).toBe(spaced);
+  });
+  await fc.assert(property);
 });

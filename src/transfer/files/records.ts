@@ -22,6 +22,12 @@ export interface ReadRecord extends KeyRecord {
   readonly line: number;
 }
 
+/**
+ * The records of a file, a page at a time, because a promise for each would cost more than its parsing.
+ * A page is parsed as it is iterated, so read it to its end before you ask for the next.
+ */
+export type RecordPages = AsyncGenerator<Iterable<ReadRecord>>;
+
 /** A fault in an imported file. The message says what is wrong, and what to do. */
 export class FileFault extends Error {
   /** The line of the fault. It is null until `atLine` adds it, or if the fault is about the whole file. */

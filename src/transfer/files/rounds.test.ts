@@ -11,7 +11,7 @@ const keys = fc.record({
 });
 
 async function* each(records: readonly ReadRecord[]) {
-  yield* records;
+  for (let at = 0; at < records.length; at += 3) yield records.slice(at, at + 3);
 }
 
 /** By name: the line of the key that an import leaves. */
@@ -27,7 +27,7 @@ test('queues are written last, and of equal keys the last still wins', async () 
     for (const record of records) rounds.add(record);
     const written: ReadRecord[] = [];
     for (const round of rounds.all)
-      written.push(...(await Array.fromAsync(rounds.select(round, each(records)))));
+      for await (const page of rounds.select(round, each(records))) written.push(...page);
     const order = written.map(({ part }) => QUEUE_TYPES.indexOf(part.type));
     expect(order).toEqual(order.toSorted());
     expect(winnersOf(written)).toEqual(winnersOf(records));

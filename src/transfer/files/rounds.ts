@@ -7,7 +7,7 @@
 import { crc32 } from 'node:zlib';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { QUEUE_TYPES } from '../parts.ts';
-import type { ReadRecord } from './records.ts';
+import type { ReadRecord, RecordPages } from './records.ts';
 
 const SLOTS = 2 ** 25;
 
@@ -44,15 +44,20 @@ export class Rounds {
   }
 
   /** Yields one round's records of a further pass. A round of queues stops after its last key. */
-  async *select(round: number, records: AsyncIterable<ReadRecord>): AsyncGenerator<ReadRecord> {
-    let number = 0;
+  async *select(round: number, pages: RecordPages): RecordPages {
+    let [number, isOver] = [0, false];
     let isDue: boolean | null = null;
-    for await (const record of records) {
+    const takes = (record: ReadRecord): boolean => {
       isDue ??= roundOf(record) === round && (round === 0 || !this.#isReplaced(record, number));
-      if (isDue) yield record;
-      if (record.end === 'more') continue;
+      const isTaken = isDue;
+      if (record.end === 'more') return isTaken;
       isDue = null;
-      if (number++ === this.#lastKeys[round] && round > 0) return;
+      if (number++ === this.#lastKeys[round] && round > 0) isOver = true;
+      return isTaken;
+    };
+    for await (const page of pages) {
+      yield Iterator.from(page).filter(takes);
+      if (isOver) return;
     }
   }
 

@@ -13,7 +13,7 @@ import { escapeControls } from '../../terminal/quoting.ts';
 import type { Account } from '../account.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
-import { FileFault, type ReadRecord } from '../files/records.ts';
+import { FileFault, type ReadRecord, type RecordPages } from '../files/records.ts';
 import { isModuleType } from '../follow/module-data.ts';
 import { listGap, listKey } from '../listed-gaps.ts';
 import { isOneValue, type Part, whyAltered, whyTooLarge } from '../parts.ts';
@@ -46,6 +46,10 @@ export class RdbRecords implements RecordSource {
     this.#knowsIndexes = knowsIndexes;
     this.#file = file;
     this.#account = account;
+  }
+
+  async *pages(pass: Pass): RecordPages {
+    for await (const record of this.records(pass)) yield [record];
   }
 
   async *records(pass: Pass): AsyncGenerator<ReadRecord> {

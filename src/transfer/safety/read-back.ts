@@ -34,7 +34,7 @@ async function keysInText(handle: FileHandle, format: Format, account: Account) 
   const file = textRecords(await TextFile.of(handle, 'utf-8'), format, account);
   const pass = { label: LABEL, note: () => {}, wants: null, isLast: true };
   let keys = 0;
-  for await (const { end } of file.records(pass)) if (end === 'last') keys++;
+  for await (const page of file.pages(pass)) for (const { end } of page) if (end === 'last') keys++;
   return keys;
 }
 

@@ -22,6 +22,7 @@ const PAGE_BYTES = 1024 * 1024;
 const ROW_BYTES = 128;
 /** A key that expires this soon may be gone already by the cluster's clock. */
 const CLOCK_SLACK_MS = 5000;
+const NAMES_AT_ONCE = 256;
 const NAME_BYTES_SHOWN = 100;
 
 /** `endsAt` is the earliest time at which the key may expire, in Unix milliseconds. */
@@ -47,6 +48,15 @@ async function mayHaveEvicted(cluster: ClusterConnection): Promise<boolean> {
   if (info.get('evicted_keys') !== '0') return true;
   const [status] = await cluster.send([['FOLLOW', 'STATUS', '0']]);
   return fieldOf(status!, 'groups') !== '1';
+}
+
+/** Asks for many keys with each EXISTS, and returns the rows of those commands that did not count all. */
+async function doubtfulAmong(rows: readonly Row[], cluster: ClusterConnection): Promise<Row[]> {
+  const runs = [...Map.groupBy(rows, (_, at) => Math.floor(at / NAMES_AT_ONCE)).values()];
+  const replies = await cluster.send(
+    runs.map((run) => ['EXISTS', ...run.map((row) => latin1Bytes(row[1]))]),
+  );
+  return runs.filter((run, at) => textOf(replies[at]!) !== `${run.length}`).flat();
 }
 
 export class WrittenKeys {
@@ -96,8 +106,10 @@ export class WrittenKeys {
     await untilEvicted(cluster);
     let [asked, refused, gone, example] = [0, 0, 0, ''];
     for await (const page of this.#pages()) {
-      for (const [database, rows] of Map.groupBy(page, (row) => row[0])) {
+      for (const [database, all] of Map.groupBy(page, (row) => row[0])) {
         cluster.database = database;
+        const rows = await doubtfulAmong(all, cluster);
+        if (rows.length === 0) continue;
         const replies = await cluster.send(rows.map(([, name]) => ['EXISTS', latin1Bytes(name)]));
         const horizon = Date.now() + CLOCK_SLACK_MS;
         for (const [at, [, name, endsAt]] of rows.entries()) {

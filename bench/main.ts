@@ -35,6 +35,7 @@ const BENCHMARKS: readonly Entry[] = [
   [program.command('memory'), 'memory per key, size of the log, time to recover: one node', () => import('./memory/command.ts')],
   [program.command('backlog'), 'data of many times the memory: peaks, a restart, faults, a restore, and cold against hot', () => import('./backlog/command.ts')],
   [program.command('large'), 'large values and collections on three nodes, against Valkey', () => import('./large/command.ts')],
+  [program.command('copies'), 'seconds, CPU and memory of a load, backup, new member, restore, export, import and standby', () => import('./backlog/copies.ts')],
   [program.command('path'), 'CPU of a request in the node itself, without sockets and disks', () => import('./path/command.ts')],
   [program.command('cost'), 'function calls and allocated bytes of a request: one node and three', () => import('./cost/command.ts')],
   [program.command('ranges'), 'a large index against a small one, in a store alone', () => import('./store/ranges.ts')],

@@ -8,13 +8,14 @@ import { until } from '../../test/system/harness/cluster.ts';
 import { residentBytesMax } from '../../test/system/storms/figures.ts';
 import { type Nodes, start } from '../driver/contestant.ts';
 import { counterOf, KV, metricsOf, type NodesOptions, nodes } from '../driver/nodes.ts';
-import { outputOf } from '../driver/processes.ts';
+import { outputOf, ticksOf } from '../driver/processes.ts';
 import { sum } from '../driver/rounds.ts';
 import { MIB } from './figures.ts';
 
 /** A start or a catch-up of the full size may take long on a busy machine. This only catches hangs. */
 export const READY_WITHIN_MS = 30 * 60_000;
 const LOOK_EVERY_MS = 100;
+const TICKS_PER_SECOND = 100;
 
 /** The nodes get no quota, and no flag but their memory limit and those in `options`. */
 export const startNodes = (memoryMib: number, { flags = [], ...options }: NodesOptions = {}) =>
@@ -23,6 +24,8 @@ export const startNodes = (memoryMib: number, { flags = [], ...options }: NodesO
 /** The highest peak of the resident set among the processes that run now. */
 export const peakMibOf = ({ cluster }: Nodes): number =>
   Math.max(...cluster.members.map(({ process }) => residentBytesMax(process!.pid))) / MIB;
+
+export const cpuSecondsOf = (pid: number): number => ticksOf(pid).own / TICKS_PER_SECOND;
 
 export const metricOf = async (server: Nodes, name: string): Promise<number> =>
   counterOf(await metricsOf(server), name);
@@ -47,6 +50,8 @@ export async function dropCachedPages(files: readonly string[]): Promise<void> {
 export class Tool {
   /** The peak of its resident set, up to its last 100 ms. */
   readonly peakMib: Promise<number>;
+  /** The CPU time of all its threads and the peak of its resident set so far, at most 100 ms old. */
+  usage = { cpuSeconds: 0, peakMib: 0 };
   readonly #child: ChildProcess;
   #output = '';
 
@@ -58,13 +63,16 @@ export class Tool {
         this.#output += piece;
       });
     }
-    let bytes = 0;
     const timer = setInterval(() => {
-      bytes = Math.max(bytes, attempt(() => residentBytesMax(child.pid!)) ?? 0);
+      const peakMib = (attempt(() => residentBytesMax(child.pid!)) ?? 0) / MIB;
+      this.usage = {
+        cpuSeconds: attempt(() => cpuSecondsOf(child.pid!)) ?? this.usage.cpuSeconds,
+        peakMib: Math.max(this.usage.peakMib, peakMib),
+      };
     }, LOOK_EVERY_MS);
     this.peakMib = once(child, 'close').then(([status]) => {
       clearInterval(timer);
-      if (status === 0) return bytes / MIB;
+      if (status === 0) return this.usage.peakMib;
       throw new Error(`kv ${args.join(' ')} has ended with status ${status}:\n${this.#output}`);
     });
   }

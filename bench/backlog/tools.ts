@@ -20,7 +20,7 @@ const POPS = 100;
 const popJobs = (server: Nodes): Promise<void> =>
   send(server, { count: POPS, batch: 1, wordsOf: () => ['LPOP', 'jobs'] });
 
-const between = (source: Nodes, standby: Nodes): string[] => [
+export const between = (source: Nodes, standby: Nodes): string[] => [
   `apex://${source.cluster.nodes()}`,
   '--to',
   standby.cluster.nodes(),

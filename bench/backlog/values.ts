@@ -11,7 +11,7 @@ import { MIB } from './figures.ts';
 
 /** Values repeat after so many. A value is a window into random text. */
 const DIFFERENT_VALUES = 32 * MIB;
-const VALUE_BYTES_MAX = 4096;
+export const VALUE_BYTES_MAX = 4096;
 /** Windows that overlap would let backups compress them. An odd stride reaches every offset. */
 const STRIDE = VALUE_BYTES_MAX + 1;
 const BATCHES_IN_FLIGHT = 3;

@@ -21,7 +21,7 @@ import { scriptFlags } from '../core/commands/shebang.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
 import { Registrations } from './functions.ts';
 import { COMPILE_FUEL, LIBRARY_HEAP_BYTES } from './limits.ts';
-import { type Image, Machine, PAUSED } from './machine.ts';
+import { compileModule, type Image, Machine, PAUSED } from './machine.ts';
 import { Sandbox } from './sandbox.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
@@ -62,7 +62,10 @@ export class LuaEngine implements ScriptEngine {
   #cacheBytes = 0;
   /** That of the latest run. What is compiled without a run will probably need the same. */
   #isVersion74 = false;
+  #module: object | null = null;
   #instance: Instance | null = null;
+  /** The most that a run has asked for its long strings. */
+  #spareBytes = 0;
 
   /** `load` returns liblua5.1.wasm. The first script calls it. */
   constructor(load: () => Uint8Array, cacheBytesMax = CACHE_BYTES) {
@@ -83,6 +86,10 @@ export class LuaEngine implements ScriptEngine {
   }
 
   run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome | PausedScript {
+    if (run.longBytesMax > this.#spareBytes) {
+      this.#spareBytes = run.longBytesMax;
+      this.#dropInstance();
+    }
     const compiled = this.#find(run.script, run.functionName !== null, run);
     this.fuelUsed = 0;
     if (typeof compiled === 'string') {
@@ -95,6 +102,7 @@ export class LuaEngine implements ScriptEngine {
     const { pendingBytes } = arena;
     this.localFuel += restoreFuel(machine.restore(image) - image.heap.length);
     machine.begin(run.fuel);
+    machine.longBytesMax = run.longBytesMax;
     try {
       machine.c.burn(restoreFuel(image.heap.length));
       return sandbox.call(run, library, host, out);
@@ -105,12 +113,21 @@ export class LuaEngine implements ScriptEngine {
     } finally {
       sandbox.end();
       this.fuelUsed = run.fuel - Math.max(0, machine.c.fuel());
+      if (machine.longBytes > 0) this.#dropInstance();
     }
+  }
+
+  /** An instance cannot resize its memory or return it, so the next script gets a new one. A paused script keeps its own. */
+  #dropInstance(): void {
+    this.#instance = null;
+    this.#cache.clear();
+    this.#cacheBytes = 0;
   }
 
   #pause(machine: Machine, sandbox: Sandbox, run: ScriptRun, out: RespWriter): PausedScript {
     const rest = sandbox.suspend(run, out);
     const parked = machine.park();
+    const { longBytes } = machine;
     const { arena } = out;
     const { pendingBytes } = arena;
     const resume = (cost: number): ScriptOutcome | PausedScript => {
@@ -118,6 +135,8 @@ export class LuaEngine implements ScriptEngine {
       machine.unpark(parked);
       // Building the C stack again is free. The script then gets its own fuel back.
       machine.begin(FUEL_MAX);
+      machine.longBytesMax = run.longBytesMax;
+      machine.setLongBytes(longBytes);
       try {
         return rest(cost);
       } catch (thrown) {
@@ -127,6 +146,7 @@ export class LuaEngine implements ScriptEngine {
       } finally {
         sandbox.end();
         this.fuelUsed = run.fuel - Math.max(0, machine.c.fuel());
+        if (machine.longBytes > 0 && this.#instance?.machine === machine) this.#dropInstance();
       }
     };
     return { resume, drop: () => machine.forget(parked) };
@@ -157,7 +177,8 @@ export class LuaEngine implements ScriptEngine {
   }
 
   #compile(script: Script, library: Registrations | null): Compiled | string {
-    this.#instance ??= instantiate(this.#load());
+    this.#module ??= compileModule(this.#load());
+    this.#instance ??= instantiate(this.#module, this.#spareBytes);
     const { machine, sandbox, empty } = this.#instance;
     const restored = machine.restore(empty);
     const used = (): number => COMPILE_FUEL - Math.max(0, machine.c.fuel());
@@ -234,8 +255,8 @@ function hasSource(known: Compiled, { source }: Script, run: ScriptRun | null): 
   return true;
 }
 
-function instantiate(binary: Uint8Array): Instance {
-  const machine = new Machine(binary);
+function instantiate(module: object, spareBytes: number): Instance {
+  const machine = new Machine(module, spareBytes);
   const sandbox = new Sandbox(machine);
   return { machine, sandbox, empty: machine.capture() };
 }

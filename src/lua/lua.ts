@@ -2,9 +2,12 @@
  * Lua's stack, as host functions use it. It reads and writes values in place, where that is faster
  * than the C function. Texts have one character for each byte.
  */
+
 import { integerBytesOf, putInteger } from '../base/bytes.ts';
 import { copyBytes } from '../base/copy.ts';
 import { latin1 } from '../core/commands/arguments.ts';
+import { FUEL_MAX } from '../core/commands/script-engine.ts';
+import { VALUE_BYTES_MAX } from '../core/types.ts';
 import { copyFuel, DEPTH, FUEL } from './limits.ts';
 import { type Machine, OUT_OF_MEMORY } from './machine.ts';
 import type { LuaExports } from './wasm/exports.ts';
@@ -197,9 +200,21 @@ export class Lua {
   }
 
   pushBytes(source: Uint8Array, from: number, length: number): void {
+    const isLong = length > VALUE_BYTES_MAX && this.machine.longBytesMax > 0;
+    const fuel = isLong ? this.#admitLong(length) : 0;
     const at = this.#stage(length, copyFuel(length));
     copyBytes(this.bytes, at, source, from, length);
     this.#pushStaged(at, length);
+    if (isLong) this.c.setFuel(Math.min(fuel, this.c.fuel()));
+  }
+
+  /** A long string brings the memory for its two copies, and the fuel to make and compare them. Returns the fuel before. */
+  #admitLong(length: number): number {
+    const { machine, c } = this;
+    const fuel = c.fuel();
+    machine.setLongBytes(Math.min(machine.longBytes + 2 * length, machine.longBytesMax));
+    c.setFuel(Math.min(fuel + 2 * length, FUEL_MAX));
+    return fuel;
   }
 
   pushText(text: string): void {

@@ -4,7 +4,7 @@ import { Arguments } from '../core/commands/arguments.ts';
 import { newScriptRun, type ScriptHost } from '../core/commands/script-engine.ts';
 import { RespWriter } from '../core/commands/writer.ts';
 import { SCRATCH, SCRATCH_BYTES } from './lua.ts';
-import { Machine } from './machine.ts';
+import { compileModule, Machine } from './machine.ts';
 import { readModule } from './module-file.ts';
 import { Sandbox } from './sandbox.ts';
 import { scriptOf } from './testing/evaluate.ts';
@@ -13,7 +13,7 @@ const HOST: ScriptHost = { call: () => 0, pass: () => 0, mayCall: () => null, lo
 const COMPARED_BYTES = 8 * 1024 * 1024;
 
 test('an image restores every byte that Lua can read, also after a trap', () => {
-  const machine = new Machine(readModule());
+  const machine = new Machine(compileModule(readModule()));
   const sandbox = new Sandbox(machine);
   const empty = machine.capture();
   const restored = (): Uint8Array => {

@@ -3,10 +3,10 @@ import { concatBytes } from '../base/bytes.ts';
 import { sha1Hex } from '../base/sha1.ts';
 import { SCRIPT_OUTCOME, type ScriptOutcome } from '../core/commands/script-engine.ts';
 import { functionType, HEADER, name, SECTION, section } from '../core/wasm.ts';
-import { copyFuel, DEPTH, DEPTH_MAX, FUEL } from './limits.ts';
+import { copyFuel, DEPTH, DEPTH_MAX, FUEL, MEMORY_BYTES } from './limits.ts';
 import type { LuaExports } from './wasm/exports.ts';
 import { ADDRESS, MODULE_SHA1 } from './wasm/layout.ts';
-import { meter } from './wasm/meter.ts';
+import { meter, PAGE_BYTES } from './wasm/meter.ts';
 
 type Imports = Record<string, Record<string, unknown>>;
 
@@ -50,7 +50,17 @@ export interface Parked {
   image: Image | null;
 }
 
+export function compileModule(binary: Uint8Array): object {
+  if (sha1Hex(binary) !== MODULE_SHA1) {
+    throw new Error('liblua5.1.wasm is not the file that this version needs. Install it again.');
+  }
+  return new WebAssembly.Module(meter(binary));
+}
+
 export class Machine {
+  /** What long strings have added to the running script's memory, and what they may add. */
+  longBytes = 0;
+  longBytesMax = 0;
   readonly c: LuaExports;
   readonly bytes: Uint8Array;
   readonly words: Int32Array;
@@ -62,18 +72,22 @@ export class Machine {
   #parked: Parked | null = null;
   #replacement: (() => void) | null = null;
 
-  constructor(binary: Uint8Array) {
-    if (sha1Hex(binary) !== MODULE_SHA1) {
-      throw new Error('liblua5.1.wasm is not the file that this version needs. Install it again.');
-    }
-    const module = new WebAssembly.Module(meter(binary));
+  /** The memory gets `spareBytes` more for long strings. They take no real memory until a run uses them. */
+  constructor(module: object, spareBytes = 0) {
     this.c = new WebAssembly.Instance(module, this.#imports(module)).exports as LuaExports;
+    this.c.memory.grow(Math.ceil(spareBytes / PAGE_BYTES));
+    this.setLongBytes(0);
     const { buffer } = this.c.memory;
     this.bytes = new Uint8Array(buffer);
     this.words = new Int32Array(buffer);
     this.doubles = new Float64Array(buffer);
     this.begin(0x7fff_ffff);
     this.c.__wasm_call_ctors();
+  }
+
+  setLongBytes(bytes: number): void {
+    this.longBytes = bytes;
+    this.c.setPages(Math.ceil((MEMORY_BYTES + bytes) / PAGE_BYTES));
   }
 
   /** Makes `run` callable from C, and returns its pointer. */
@@ -136,6 +150,8 @@ export class Machine {
     c.setDepth(DEPTH_MAX);
     c.resetStack(ADDRESS.HEAP);
     c.setFuel(fuel);
+    if (this.longBytes > 0) this.setLongBytes(0);
+    this.longBytesMax = 0;
     this.#replacement = null;
   }
 

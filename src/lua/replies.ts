@@ -4,7 +4,8 @@ import { formatDouble } from '../base/double.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
 import { TX_RESULT_BYTES_MAX } from '../core/transaction.ts';
-import { copyFuel, FUEL, REPLY_DEPTH_MAX } from './limits.ts';
+import { VALUE_BYTES_MAX } from '../core/types.ts';
+import { copyFuel, FUEL, MEMORY_BYTES, REPLY_DEPTH_MAX } from './limits.ts';
 import { type Lua, TYPE } from './lua.ts';
 import { OUT_OF_MEMORY } from './machine.ts';
 import { doubleFuel, readInteger, toI64 } from './numbers.ts';
@@ -202,7 +203,9 @@ export class ReplyWriter {
     const type = lua.type(-1);
     lua.c.burn(FUEL.VALUE);
     if (type === TYPE.STRING) {
-      lua.c.burn(2 * copyFuel(lua.length(-1)));
+      // A long string that the script has got may leave it at the price of a short one.
+      const counted = lua.machine.longBytes > 0 ? VALUE_BYTES_MAX : MEMORY_BYTES;
+      lua.c.burn(2 * copyFuel(Math.min(lua.length(-1), counted)));
       out.bulk(lua.bytes, lua.stringAt(-1), lua.length(-1));
     } else if (type === TYPE.NUMBER) this.#integer(out, lua.number(-1));
     else if (type === TYPE.BOOLEAN) this.#boolean(out, lua.pointer(-1) !== 0);

@@ -25,7 +25,7 @@ export interface RequestMeter extends Meter {
 export const UNMETERED: Meter = { spend() {}, isDue: false };
 
 /** So many units of work count as a byte of the request's limit, which then ends it within seconds. */
-const WORK_PER_BYTE = 16;
+export const WORK_PER_BYTE = 16;
 
 class ChargingMeter implements Meter {
   readonly #request: RequestMeter;

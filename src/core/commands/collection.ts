@@ -26,6 +26,8 @@ export interface Pieces {
   readonly pieceBytes: number;
   /** Reads one piece, which is valid until the command yields. */
   read(piece: number): Span;
+  /** Returns a copy of the whole value, and counts it. */
+  join(): Uint8Array;
 }
 
 export const spanOf = (source: Uint8Array): Span => ({ source, at: 0, bytes: source.length });

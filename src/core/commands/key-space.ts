@@ -45,6 +45,10 @@ export interface KeySpace extends RequestMeter {
   visit(cells: number): void;
   /** Whether 1/`share` of the request's limits on replies and on work is still unused. */
   hasRoom(share: number): boolean;
+  /** The limit on a value that is no string. */
+  readonly valueBytesMax: number;
+  /** What to `charge` for one copy of so many bytes of a value above 8 MiB. */
+  workOfLongValue(bytes: number): number;
   /** What a request that drains a queue may still add to the quota. It can be negative. */
   readonly spareBytes: number;
   readonly isInScript: boolean;

@@ -2,11 +2,13 @@
  * A field with its value, and a consumer's name with its group's, can only be written together.
  *
  * A restore writes each such pair with one ordinary command, beside words of its own and under a key
- * that RENAME may have made longer. So a pair must leave room in a request. Below feature level 6 only
+ * that RENAME may have made longer. So a pair must leave room in a request, unless its value
+ * is longer than 8 MiB and therefore sent in pieces. Below feature level 6 only
  * RESTORE checks that (backup/large-pairs.ts).
  */
 
 import { SINCE } from '../capabilities.ts';
+import { VALUE_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import type { KeySpace } from './key-space.ts';
 import { isBeingRestored } from './whole-group.ts';
@@ -20,7 +22,8 @@ export const LARGE_CONSUMER =
 /** Whether a pair among the words [from, to) is too large. A restore or a standby may copy an older one. */
 export function refusesPair(args: Arguments, keys: KeySpace, from: number, to = from + 2): boolean {
   for (let word = from; word < to; word += 2) {
-    if (args.bytes[word]! + args.bytes[word + 1]! <= PAIR_BYTES_MAX) continue;
+    const bytes = args.bytes[word + 1]!;
+    if (args.bytes[word]! + bytes <= PAIR_BYTES_MAX || bytes > VALUE_BYTES_MAX) continue;
     return keys.level >= SINCE.pairLimit && !keys.isFollowing && !isBeingRestored(keys);
   }
   return false;

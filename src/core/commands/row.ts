@@ -15,6 +15,7 @@ import type { Audit } from './audit.ts';
 import { type Collection, type Span, spanOf } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
+import { ANY_WORD, type MayBeLong } from './long-words.ts';
 import type { Reply } from './replies.ts';
 import type { Steps } from './steps.ts';
 import type { RespWriter } from './writer.ts';
@@ -223,6 +224,8 @@ const DEFAULT_TRAITS = {
   keyFlags: null as string | null,
   /** Sent alone and with its fewest words, the command becomes a native operation, which is faster. */
   native: null as Native | null,
+  /** Which of its words may be longer than 8 MiB. Null: none. The default follows from the row's group. Replicated. */
+  mayBeLong: null as MayBeLong | null,
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
   events: null as Events | null,
   /**
@@ -400,6 +403,9 @@ const COST_OF_GROUP: Partial<Record<string, Traits['cost']>> = {
   scripting: 'script',
 };
 
+/** Their commands store no other words than keys and values. */
+const GROUPS_OF_VALUES = ['string', 'list', 'json', 'pubsub'];
+
 export interface Command<Translator = Translate> extends Traits {
   /** In lower case, and unique. A subcommand is `client|id`. */
   readonly name: string;
@@ -448,6 +454,7 @@ function fieldsOf(group: string, row: Row<unknown>, shared: Partial<Traits> = {}
     ...DEFAULT_TRAITS,
     cost,
     isUse,
+    mayBeLong: GROUPS_OF_VALUES.includes(group) ? ANY_WORD : null,
     ...shared,
     ...traits,
   };

@@ -70,6 +70,8 @@ export interface ScriptRun {
   isVersion74: boolean;
   /** Whether a function can end with the outcome COUNTED. */
   guardsCounters: boolean;
+  /** Each string above 8 MiB that the script gets adds twice its size to Lua's memory, up to so many bytes in all. */
+  longBytesMax: number;
   /** At most FUEL_MAX. */
   fuel: number;
   /** A 32-bit integer that seeds `math.random`. */
@@ -89,6 +91,7 @@ export function newScriptRun(
     guardsCounters: true,
     firstKey: 0,
     keys: 0,
+    longBytesMax: 0,
     fuel: 0,
     seed: 0,
     ...fields,

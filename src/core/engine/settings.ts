@@ -2,6 +2,7 @@
 
 import { SINCE } from '../capabilities.ts';
 import { CELL_PART_BYTES_MAX } from '../commands/collection.ts';
+import { valueBytesMaxOf } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { workBytesMaxOf } from './quota/request-memory.ts';
 import { bucketsMaxOf } from './removals.ts';
@@ -16,6 +17,7 @@ export function setSettings(state: StoreState, settings: Settings): void {
   state.limitBytes = settings.quotaBytes;
   state.targetBytes = settings.quotaBytes;
   state.workBytesMax = workBytesMaxOf(settings, 0);
+  state.valueBytesMax = valueBytesMaxOf(settings);
   const hasRuns = settings.featureLevel >= SINCE.largeValues;
   state.pages.blobBytesMax = hasRuns ? settings.named.pieceThreshold : CELL_PART_BYTES_MAX;
   state.hooks.settingsSet?.(state, before);

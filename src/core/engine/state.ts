@@ -185,6 +185,8 @@ export interface StoreState {
   isNearlyFull: boolean;
   /** The limit on `workBytes` with which a draft begins. It follows from the settings. */
   workBytesMax: number;
+  /** The limit on a value that is no string. It follows from the settings. */
+  valueBytesMax: number;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   /** Snapshots begun so far. */
@@ -354,6 +356,7 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, side: { neededBytes: 0, logTime: 0 } },
     isNearlyFull: false,
     workBytesMax: TX_WORK_BYTES_MAX,
+    valueBytesMax: 0,
     catalogChanges: 0,
     snapshotCount: 0,
     snapshotAbandoned: false,

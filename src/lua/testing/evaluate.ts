@@ -17,10 +17,11 @@ import { luaEngine } from '../index.ts';
 export interface Options {
   readonly engine: ScriptEngine;
   readonly keys: readonly string[];
-  readonly args: readonly string[];
+  readonly args: readonly (string | Uint8Array)[];
   readonly isResp3: boolean;
   readonly fuel: number;
   readonly seed: number;
+  readonly longBytesMax: number;
   /** If it is set, the text is a library. */
   readonly functionName: string;
   /** If it is set, the script pauses wherever it can, and this runs meanwhile. */
@@ -62,7 +63,9 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
   };
   const out = new RespWriter();
   out.isResp3 = options.isResp3 ?? false;
-  const words = Arguments.of([...keys, ...args].map(latin1Bytes));
+  const words = Arguments.of(
+    [...keys, ...args].map((word) => (typeof word === 'string' ? latin1Bytes(word) : word)),
+  );
   const run = newScriptRun({
     script: scriptOf(text),
     functionName: options.functionName ?? null,
@@ -70,6 +73,7 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
     keys: keys.length,
     fuel,
     seed,
+    longBytesMax: options.longBytesMax ?? 0,
   });
   let outcome = engine.run(run, host, out);
   while (typeof outcome !== 'number') {

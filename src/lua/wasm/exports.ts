@@ -9,7 +9,7 @@ export interface FunctionTable {
 }
 
 export interface LuaExports {
-  readonly memory: { readonly buffer: ArrayBuffer };
+  readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): void };
   readonly __indirect_function_table: FunctionTable;
 
   fuel(): number;
@@ -17,6 +17,8 @@ export interface LuaExports {
   burn(fuel: number): void;
   depth(): number;
   setDepth(levels: number): void;
+  /** Sets how many pages of the memory the heap may reach. */
+  setPages(pages: number): void;
   /** Takes levels of depth, or gives them back. */
   descend(levels: number): void;
   /** The lowest value of the stack pointer since `resetStack`. */

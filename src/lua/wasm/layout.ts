@@ -22,6 +22,7 @@ export const FUNCTION = {
   luaV_tostring: 441,
   luaV_execute: 449,
   sprintf: 498,
+  sbrk: 534,
 } as const;
 
 /** constants | variables | C stack, which grows downwards | heap */

@@ -28,11 +28,12 @@ import { FUNCTION, MODULE } from './layout.ts';
 import { HOOK_TYPES, type Patch, patches } from './patches.ts';
 import { Reader } from './reader.ts';
 
-const PAGE_BYTES = 65_536;
+export const PAGE_BYTES = 65_536;
 const FUEL = MODULE.GLOBALS;
 const DEPTH = MODULE.GLOBALS + 1;
 const STACK = 0;
 const STACK_LOW = MODULE.GLOBALS + 2;
+const PAGES = MODULE.GLOBALS + 3;
 const NAN = f64(0xfff8);
 
 const take = (counter: number, amount: Code): Code => [
@@ -57,6 +58,7 @@ const ACCESSORS: readonly (readonly [string, number, Code])[] = [
   ['depth', 0, [OP.GLOBAL_GET, DEPTH]],
   ['setDepth', 1, [...PARAMETER, OP.GLOBAL_SET, DEPTH]],
   ['descend', 1, take(DEPTH, PARAMETER)],
+  ['setPages', 1, [...PARAMETER, OP.GLOBAL_SET, PAGES]],
   ['stackLow', 0, [OP.GLOBAL_GET, STACK_LOW]],
   ['resetStack', 1, [...PARAMETER, OP.GLOBAL_SET, STACK, ...PARAMETER, OP.GLOBAL_SET, STACK_LOW]],
 ];
@@ -82,21 +84,20 @@ export function meter(module: Uint8Array): Uint8Array {
   }
   const types = readList(sections.get(SECTION.TYPE)!, readSignature);
   const signatures = readList(sections.get(SECTION.FUNCTION)!, (from) => types[from.unsigned()]!);
-  const patchOf = patches(types.length + ACCESSOR_TYPES.length);
+  const patchOf = patches(types.length + ACCESSOR_TYPES.length, PAGES);
   const scratch = new Uint8Array(module.length);
   const bodies = readList(sections.get(SECTION.CODE)!, (from) => from.sized()).map((body, at) =>
     meterBody(body, signatures[at]!, patchOf.get(MODULE.IMPORTED_FUNCTIONS + at), scratch),
   );
   sections.set(SECTION.CODE, concatBytes([Uint8Array.from(unsigned(bodies.length)), ...bodies]));
-  const pages = unsigned(MEMORY_BYTES / PAGE_BYTES);
-  sections.set(SECTION.MEMORY, Uint8Array.of(1, 1, ...pages, ...pages));
+  sections.set(SECTION.MEMORY, Uint8Array.of(1, 0, ...unsigned(MEMORY_BYTES / PAGE_BYTES)));
 
   const append = (id: number, ...items: readonly Code[]): void => {
     sections.set(id, withItems(sections.get(id)!, items));
   };
   const counter = [TYPE.I32, 1, ...i32(0), OP.END];
   const first = MODULE.IMPORTED_FUNCTIONS + bodies.length;
-  append(SECTION.GLOBAL, counter, counter, counter);
+  append(SECTION.GLOBAL, counter, counter, counter, counter);
   append(SECTION.TYPE, ...ACCESSOR_TYPES, ...HOOK_TYPES);
   append(SECTION.FUNCTION, ...ACCESSORS.map(([, parameters]) => [types.length + parameters]));
   append(

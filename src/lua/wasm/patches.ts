@@ -22,8 +22,8 @@ const INT_MIN = -0x8000_0000;
 const ZERO = 0x0000;
 const TWO_63 = 0x43e0;
 
-/** The patches by function. `firstType` is the index of the first of `HOOK_TYPES`. */
-export function patches(firstType: number): ReadonlyMap<number, Patch> {
+/** The patches by function. `firstType` is the index of the first of `HOOK_TYPES`, and `pages` that of a global. */
+export function patches(firstType: number, pages: number): ReadonlyMap<number, Patch> {
   const hook = (which: (typeof HOOKS)[number]): Code => {
     const index = HOOKS.indexOf(which);
     return [...i32(MODULE.TABLE_SLOTS + index), OP.CALL_INDIRECT, firstType + index, 0];
@@ -67,7 +67,10 @@ export function patches(firstType: number): ReadonlyMap<number, Patch> {
     ],
     code: [OP.DROP],
   };
+  // The heap ends where the host says, so the real size of the memory changes no result.
+  const limitHeap: Patch = { replaces: [OP.MEMORY_SIZE, 0], code: [OP.GLOBAL_GET, pages] };
   return new Map([
+    [FUNCTION.sbrk, limitHeap],
     [FUNCTION.read_long_string, allowBrackets],
     [FUNCTION.luaH_set, refuseReadOnly],
     [FUNCTION.luaH_setnum, refuseReadOnly],

@@ -459,12 +459,12 @@ export class Connections {
   }
 
   /** Sends what no request has asked for. False: the caller must close the connection (rule 5). */
-  push(id: ConnectionId, pieces: readonly Uint8Array[]): boolean {
+  push(id: ConnectionId, pieces: readonly Uint8Array[], spareBytes = 0): boolean {
     const connection = this.#rows.get(id)!;
     const limit = connection.isHalfClosed
       ? this.#limits.unsentBytesMax
       : unsentLimit(connection, this.#limits);
-    if (this.#net.unsentBytes(id) >= Math.min(PUSHED_BYTES_MAX, limit)) {
+    if (this.#net.unsentBytes(id) >= Math.min(PUSHED_BYTES_MAX, limit) + spareBytes) {
       this.slowReadersClosed++;
       return false;
     }

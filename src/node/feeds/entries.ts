@@ -62,7 +62,7 @@ function record(node: FeedsView, group: Group, wanted: number, isNext: boolean):
   const isListening = isNext && subscribers.isListening;
   const wantsMessages = (wanted & KIND.MESSAGES) !== 0;
   const wantsChanges = (wanted & KIND.CHANGES) !== 0;
-  const collected = new EntryMessages(2 * node.config.messageBytesMax);
+  const collected = new EntryMessages(subscribers.room);
   const isDirect = hasHistory && !wantsChanges;
   if (wantsChanges) feeds.recorder.follow(group.id, previousRevision);
   storeOut.history = wantsChanges ? feeds.recorder : isDirect ? history : null;
@@ -86,6 +86,7 @@ function record(node: FeedsView, group: Group, wanted: number, isNext: boolean):
     }
     const messages = wantsMessages ? encodeMessages(published!) : NOTHING;
     const results = wantsChanges ? encodeResults(entry, storeOut.writes, first) : NOTHING;
+    subscribers.room.note(results);
     const place = { previous, index: previous + 1, previousRevision, revision };
     const report = { ...place, kinds: wanted, messages, changes, results };
     group.routing.journal.add(report, node.now, KEPT_TIMEOUTS * node.config.requestTimeoutMs);
@@ -118,14 +119,14 @@ export function notificationClasses(node: HistoryView): number {
 }
 
 /** The largest journal gives up its oldest reports. */
-function limitJournals({ routes, config }: FeedsView): void {
+function limitJournals({ routes, feeds }: FeedsView): void {
   for (;;) {
     let [bytes, largest] = [0, routes[0]!.routing.journal];
     for (const { routing } of routes) {
       bytes += routing.journal.bytes;
       if (routing.journal.bytes > largest.bytes) largest = routing.journal;
     }
-    if (bytes <= config.messageBytesMax) return;
+    if (bytes <= feeds.subscribers.room.bytes) return;
     largest.dropOldest();
   }
 }

@@ -28,6 +28,7 @@ import type { StoreState } from '../../core/engine/state.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Report } from '../group-state/feed.ts';
 import type { Route } from '../route.ts';
+import type { MessageRoom } from './entry-messages.ts';
 import { Listeners } from './listeners.ts';
 import type { HistoryView } from './view.ts';
 
@@ -36,6 +37,7 @@ export interface MessageReaders {
   readonly isListening: boolean;
   /** Messages are added to it while they listen. It is empty between turns. */
   readonly published: Published[];
+  readonly room: MessageRoom;
   /** The topics that keyspace notifications can reach. Without one, the stores make none. */
   readonly keyspace: { readonly size: number };
   /** Closes all subscribers, because they may have missed a message. */

@@ -13,6 +13,7 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { memoryOfMessage, type Published } from '../../core/engine/messages.ts';
 import { TOPIC, writeMessageHead } from '../../core/protocol/resp/pubsub.ts';
+import type { MessageRoom } from '../feeds/entry-messages.ts';
 import { maySee } from './keyspace.ts';
 import { LARGE_PIECE_BYTES, type Outgoing, PAYLOAD_END } from './outgoing.ts';
 import type { Subscribers } from './subscribers.ts';
@@ -36,12 +37,12 @@ export class FanOut {
   readonly #out = new RespWriter();
   readonly #subscribers: Subscribers;
   readonly #outgoing: Outgoing;
-  readonly #bytesMax: number;
+  readonly #room: MessageRoom;
 
-  constructor(subscribers: Subscribers, outgoing: Outgoing, bytesMax: number) {
+  constructor(subscribers: Subscribers, outgoing: Outgoing, room: MessageRoom) {
     this.#subscribers = subscribers;
     this.#outgoing = outgoing;
-    this.#bytesMax = bytesMax;
+    this.#room = room;
   }
 
   get isEmpty(): boolean {
@@ -49,11 +50,11 @@ export class FanOut {
   }
 
   get hasWork(): boolean {
-    return !this.isEmpty && (this.#isTooLong || this.#outgoing.bytes < this.#bytesMax);
+    return !this.isEmpty && (this.#isTooLong || this.#outgoing.bytes < this.#room.bytes);
   }
 
   get #isTooLong(): boolean {
-    return this.queuedBytes > this.#bytesMax;
+    return this.queuedBytes > this.#room.bytes;
   }
 
   addJob(job: Job): void {
@@ -61,9 +62,10 @@ export class FanOut {
   }
 
   addMessage(message: Published): void {
+    this.#room.note(message.payload);
     this.#back.push(message);
     this.queuedBytes += memoryOfMessage(message);
-    if (this.queuedBytes <= 2 * this.#bytesMax) return;
+    if (this.queuedBytes <= 2 * this.#room.bytes) return;
     this.#subscribers.closeAll('lagging');
     this.dropMessages();
   }
@@ -113,7 +115,8 @@ export class FanOut {
   *#deliverTo(topic: Topic, message: Published): Job {
     const encoded: (readonly Uint8Array[] | null)[] = [null, null];
     for (const subscriber of this.#subscribers.of(topic)) {
-      const isBehind = this.#isTooLong || subscriber.pieceBytes >= this.#bytesMax / 2;
+      const { bytes, addedBytes } = this.#room;
+      const isBehind = this.#isTooLong || subscriber.pieceBytes >= (bytes + addedBytes) / 2;
       if (isBehind) this.#subscribers.close(subscriber, 'lagging');
       this.#subscribers.checkRights(subscriber);
       let work = ADD_WORK;

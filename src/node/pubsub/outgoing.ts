@@ -59,14 +59,15 @@ export class Outgoing {
     this.#ready.delete(subscriber);
   }
 
-  send(connections: Connections, subscribers: Subscribers, budget: Budget): void {
+  /** A subscriber may have `spareBytes` more unsent than the usual limit. */
+  send(connections: Connections, subscribers: Subscribers, budget: Budget, spareBytes = 0): void {
     for (const subscriber of this.#ready) {
       if (budget.isSpent) return;
       const { pieces, listener } = subscriber;
       budget.spent += SEND_WORK + subscriber.pieceBytes + 8 * WORK.STEP * pieces.length;
       if (subscriber.pieceProtocols !== protocolBit(subscriber)) this.#reencode(subscriber);
       this.drop(subscriber);
-      if (!connections.push(listener.connection, joinPieces(this.#joined, pieces))) {
+      if (!connections.push(listener.connection, joinPieces(this.#joined, pieces), spareBytes)) {
         subscribers.close(subscriber, 'slow');
       } else if (subscriber.isAnswered) {
         subscriber.change = null;

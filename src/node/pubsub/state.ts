@@ -13,6 +13,7 @@
 import { clearList } from '../../base/lists.ts';
 import type { Published } from '../../core/engine/messages.ts';
 import type { NodeConfig } from '../config.ts';
+import { MessageRoom } from '../feeds/entry-messages.ts';
 import type { MessageReaders } from '../feeds/state.ts';
 import { Changes } from './changes.ts';
 import { CountSender } from './count-sender.ts';
@@ -31,6 +32,7 @@ export class PubSubState implements MessageReaders {
   /** True whenever a connection has a subscription. */
   isListening = false;
   readonly keyspace = new Set<Topic>();
+  readonly room: MessageRoom;
   readonly fanOut: FanOut;
   readonly outgoing = new Outgoing();
   readonly countSender: CountSender;
@@ -47,7 +49,8 @@ export class PubSubState implements MessageReaders {
       left: (subscriber) => this.outgoing.drop(subscriber),
     });
     this.countSender = new CountSender(this.subscribers.topics);
-    this.fanOut = new FanOut(this.subscribers, this.outgoing, messageBytesMax);
+    this.room = new MessageRoom(messageBytesMax);
+    this.fanOut = new FanOut(this.subscribers, this.outgoing, this.room);
   }
 
   /** The queued messages go too, so that a subscription which is queued among them starts later. */

@@ -53,7 +53,7 @@ export function servePubSub(node: PubsubView): void {
   changes.beforeFanOut(node);
   fanOut.run(new Budget(turnWorkMax));
   changes.afterFanOut(node);
-  outgoing.send(connections, subscribers, new Budget(turnWorkMax));
+  outgoing.send(connections, subscribers, new Budget(turnWorkMax), pubsub.room.addedBytes);
   connections.flush(node.now);
   const isListening = subscribers.byConnection.size > 0;
   pubsub.isListening = isListening;

@@ -66,14 +66,13 @@ export interface CellRange {
   readonly isDown?: boolean;
 }
 
-/** Writes the bytes [from, to) of a long value as a bulk string, and pauses between its pieces. */
-export function* writePieces(
+/** Copies the bytes [from, to) of a long value into a bulk string that has begun, and pauses between its pieces. */
+export function* copyPieces(
   pieces: Pieces,
   { from, to }: Ranks,
   keys: KeySpace,
   out: RespWriter,
 ): Job {
-  out.beginPieces(to - from);
   for (let next = from; next < to;) {
     if (next > from && keys.isDue) yield;
     const { source, at, bytes } = pieces.read(Math.floor(next / pieces.pieceBytes));
@@ -82,12 +81,14 @@ export function* writePieces(
     out.copy(source, at + skipped, length);
     next += length;
   }
-  out.endPieces();
 }
 
 /** Like `out.span`, for a value that has `pieces`. */
-export const writeLong = ({ pieces, bytes }: Span, keys: KeySpace, out: RespWriter): Job =>
-  writePieces(pieces!, { from: 0, to: bytes }, keys, out);
+export function* writeLong({ pieces, bytes }: Span, keys: KeySpace, out: RespWriter): Job {
+  out.beginPieces(bytes);
+  yield* copyPieces(pieces!, { from: 0, to: bytes }, keys, out);
+  out.endPieces();
+}
 
 /** Runs `write` at each cell, and the job that it may return. */
 export function* eachCell(

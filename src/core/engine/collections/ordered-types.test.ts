@@ -145,8 +145,8 @@ describe('a stream', () => {
     ]);
   });
 
-  test('refuses an entry that no cell can hold, and changes nothing', () => {
-    const replica = Replica.formed();
+  test('at level 8 refuses an entry that no blob can hold, and changes nothing', () => {
+    const replica = Replica.formed({ featureLevel: 8 });
     const half = new Uint8Array(4_300_000);
     const value = encodeCommandList([{ words: ['XADD', 'x', '*', half, half] }]);
     const result = replica.one({ operation: OPERATION.COMMANDS, value });

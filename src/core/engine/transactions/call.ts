@@ -23,6 +23,7 @@ import { RespWriter } from '../../commands/writer.ts';
 import { TX_RESULT_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
+import { workOfLongValue } from '../quota/request-memory.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
 import { HEAD_ONLY, NO_DEADLINE } from '../table/record.ts';
 import type { Draft } from './draft.ts';
@@ -204,6 +205,14 @@ export class StoreCall implements Translation, KeySpace {
     return (
       replyRoom * share >= TX_RESULT_BYTES_MAX && (workBytesMax - workBytes) * share >= workBytesMax
     );
+  }
+
+  get valueBytesMax(): number {
+    return this.store!.valueBytesMax;
+  }
+
+  workOfLongValue(bytes: number): number {
+    return workOfLongValue(this.state, bytes);
   }
 
   get spareBytes(): number {

@@ -10,13 +10,14 @@ import { WORK } from '../../budget/budget.ts';
 import { authorEnd, COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../../command.ts';
 import { TYPE } from '../../commands/collection.ts';
 import { failureText } from '../../commands/failures.ts';
+import { longWordError } from '../../commands/long-words.ts';
 import { CONDITION_KIND } from '../../commands/payload.ts';
 import { SKIPPED_TEXT } from '../../commands/replies.ts';
 import { RESULT_FLAG, RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX } from '../../transaction.ts';
-import { OPERATION, STATUS } from '../../types.ts';
+import { OPERATION, STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { RECORD_SLACK_BYTES } from '../quota/margins.ts';
 import type { StoreState } from '../state.ts';
 import { HEAD_ONLY } from '../table/record.ts';
@@ -258,7 +259,10 @@ export function beginCommand(context: TxContext): void {
   budget.spent += WORK.KEY;
   if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);
   progress.command = command;
+  const mayHaveLongWord = list.args.source.length > VALUE_BYTES_MAX;
+  const longWord = mayHaveLongWord ? longWordError(command, list.args) : null;
   if (call.skipsRest) out.error(SKIPPED_TEXT);
+  else if (longWord !== null) out.error(longWord);
   else if (list.hasLongKey && namesMissingLongKey(draft, command, list.args))
     out.error(failureText('KEY_TOO_LARGE'));
   else if (command.run !== null) progress.job = call.start(command.run, out);

@@ -7,6 +7,7 @@ import { type ExpiringFields, NO_DEADLINE } from '../../commands/cells/expiring-
 import { CELL_PER_WORD, costly } from '../../commands/cells/words.ts';
 import { emits, type KeyEvent, keyEvent, NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import { VALUES_OF_PAIRS } from '../../commands/long-words.ts';
 import { LARGE_FIELD, refusesPair } from '../../commands/pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { BLIND, commands, FREES, GROWS, ONE_KEY, READS, type Run } from '../../commands/row.ts';
@@ -284,5 +285,5 @@ export const FIELD_EXPIRY_COMMANDS = commands('hash', SINCE.expiringFields, [
   [`HGETEX key [${TIME} | PERSIST] ${FIELDS}`, -5, GROWS, ONE_KEY, hgetex,
     'Returns the values of hash fields, and sets or removes their expiry', { ...WRITING, echoesCells: true }],
   [`HSETEX key [NX | XX] [FNX | FXX] [${TIME} | KEEPTTL] FIELDS numfields field value [field value ...]`,
-    -6, GROWS | BLIND, ONE_KEY, hsetex, 'Sets hash fields and their expiry', WRITING],
+    -6, GROWS | BLIND, ONE_KEY, hsetex, 'Sets hash fields and their expiry', { ...WRITING, mayBeLong: VALUES_OF_PAIRS }],
 ], { cellsAhead: fieldsAhead });

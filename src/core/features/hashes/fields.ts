@@ -1,4 +1,5 @@
 /** The commands of hashes. */
+
 import {
   addLongDoubles,
   formatLongDouble,
@@ -31,6 +32,7 @@ import { type Cells, type Span, spanOf } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import { VALUES_OF_PAIRS } from '../../commands/long-words.ts';
 import { LARGE_FIELD, PAIR_BYTES_MAX, refusesPair } from '../../commands/pairs.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
@@ -189,6 +191,11 @@ const hincrbyfloat: Run = (args, keys, out) => {
 
 const writeValue = (out: RespWriter, cells: Cells): void => out.span(cells.value);
 const ADDS = GROWS | SHALLOW;
+const SETS = {
+  events: emits('h', 'hset'),
+  replaces: 'fields',
+  mayBeLong: VALUES_OF_PAIRS,
+} as const;
 
 /** It takes each word for a field. A command without any gets the first fields. */
 export const fieldsAhead: CellsAhead = ({ cells }, args) => {
@@ -201,11 +208,11 @@ export const fieldsAhead: CellsAhead = ({ cells }, args) => {
 // biome-ignore format: a table
 export const HASH_COMMANDS = commands('hash', SINCE.collections, [
   ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
-    'Sets hash fields, and counts the new ones', { events: emits('h', 'hset'), replaces: 'fields' }],
+    'Sets hash fields, and counts the new ones', SETS],
   ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'),
-    'Sets hash fields', { events: emits('h', 'hset'), replaces: 'fields' }],
+    'Sets hash fields', SETS],
   ['HSETNX key field value', 4, ADDS | BLIND, ONE_KEY, hsetnx,
-    'Sets a hash field if it is missing', { events: emits('h', 'hset'), replaces: 'fields' }],
+    'Sets a hash field if it is missing', SETS],
   ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a hash field', { portion: ONE_CELL }],
   ['HMGET key field [field ...]', -3, READS, ONE_KEY, hmget,
     'Returns the values of several hash fields', { portion: CELL_PER_WORD }],

@@ -15,7 +15,7 @@ const arraysAt = (call: JsonCall): Target => ({ path: call.path(2), kind: 'array
 /** Reads the words from `first` on as elements, and separates them with commas. */
 function* readElements(call: JsonCall, first: number): Job<Parsed> {
   if (first === call.args.count - 1) return yield* call.value(first);
-  const output = new TextBuffer(0);
+  const output = new TextBuffer(0, call.meter);
   let depth = 0;
   for (let word = first; word < call.args.count; word++) {
     const value = yield* call.value(word);

@@ -1,17 +1,17 @@
 /** What a running JSON command has: its words, its keys and its reply. Its methods refuse what is invalid. */
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
-import { type Meter, meterOf } from '../../budget/meter.ts';
 import { refusalOf, refuse } from '../../budget/refusal.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
-import type { Collection } from '../../commands/collection.ts';
+import type { Collection, Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { JSON_DOCUMENT, storeText, textOf } from './document.ts';
 import type { Edits } from './edits.ts';
 import { PATH_BYTES_MAX } from './limits.ts';
+import { JsonMeter } from './meter.ts';
 import { type Parsed, parse } from './parse.ts';
 import { type JsonPath, LEGACY_ROOT, PATH_BYTE_WORK, parsePath, type Step } from './path.ts';
 import { select } from './select.ts';
@@ -30,13 +30,13 @@ export class JsonCall {
   readonly args: Arguments;
   readonly keys: KeySpace;
   readonly out: RespWriter;
-  readonly meter: Meter;
+  readonly meter: JsonMeter;
 
   constructor(args: Arguments, keys: KeySpace, out: RespWriter) {
     this.args = args;
     this.keys = keys;
     this.out = out;
-    this.meter = meterOf(keys);
+    this.meter = new JsonMeter(keys);
   }
 
   /** Lower feature levels differ from Redis in a few edge cases, and replay so. */
@@ -59,6 +59,7 @@ export class JsonCall {
   }
 
   value(word: number): Job<Parsed> {
+    this.meter.noteText(this.args.bytes[word]!);
     this.meter.spend(WORK.KEY);
     return parse(this.args.span(word), this.meter);
   }
@@ -75,8 +76,14 @@ export class JsonCall {
     refuse(`ERR wrong number of arguments for '${this.args.text(0).toLowerCase()}' command`);
   }
 
+  text(document: Collection): Span {
+    const text = textOf(document);
+    this.meter.noteText(text.bytes);
+    return text;
+  }
+
   tree(document: Collection): Job<JsonTree> {
-    return treeOf(textOf(document), this.meter);
+    return treeOf(this.text(document), this.meter);
   }
 
   select(tree: JsonTree, steps: readonly Step[]): Job<Node[]> {

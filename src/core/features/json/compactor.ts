@@ -9,7 +9,7 @@ import { decodeUtf8, putCodePoint, sequenceSize } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import { refuse } from '../../budget/refusal.ts';
 import { EMPTY, type Span } from '../../commands/collection.ts';
-import { DEPTH_MAX, DOCUMENT_BYTES_MAX, NUMBER_BYTES_MAX, TOO_DEEP, TOO_LARGE } from './limits.ts';
+import { DEPTH_MAX, DOCUMENT_BYTES_MAX, NUMBER_BYTES_MAX, TOO_DEEP, tooLarge } from './limits.ts';
 import { fitsInteger, NUMBER_WORK, numberText, readDouble } from './numbers.ts';
 import {
   BACKSLASH,
@@ -65,6 +65,7 @@ export class Compactor {
   /** How many arrays and objects have enclosed each other. */
   deepest = 0;
   mayRepeatNames = false;
+  bytesMax = DOCUMENT_BYTES_MAX;
   #source = EMPTY.source;
   #start = 0;
   #at = 0;
@@ -126,7 +127,7 @@ export class Compactor {
         this.#expect(byte, QUOTE, IN_NAME);
       }
     }
-    if (this.used > DOCUMENT_BYTES_MAX) refuse(TOO_LARGE);
+    if (this.used > this.bytesMax) refuse(tooLarge(this.bytesMax));
     if (this.isDone && (this.#state !== AFTER_VALUE || this.#depth > 0)) {
       this.#fail('the text ends too early');
     }

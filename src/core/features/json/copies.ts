@@ -1,19 +1,22 @@
 /** How DUMP, RESTORE, backups, exports and standbys carry a JSON document: as its text. */
 import { complete, type Job } from '../../budget/job.ts';
-import { meterOf, UNMETERED } from '../../budget/meter.ts';
+import { UNMETERED } from '../../budget/meter.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { type Collection, type Span, spanOf, viewOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { WholeType } from '../data-type.ts';
 import { JSON_DOCUMENT, storeText, textOf } from './document.ts';
+import { JsonMeter } from './meter.ts';
 import { compactText } from './parse.ts';
 import { convertPayload, READERS, TEXT_ID } from './rdb.ts';
 import { whyRounded } from './rounding.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';
 
 function* restore(json: Uint8Array, keys: KeySpace): Job<Collection | string> {
-  const text = yield* compactText(spanOf(json), meterOf(keys));
+  const meter = new JsonMeter(keys);
+  meter.noteText(json.length);
+  const text = yield* compactText(spanOf(json), meter);
   if (typeof text === 'string') return text.slice('ERR '.length);
   const document = keys.fresh(JSON_DOCUMENT);
   storeText(document, text, keys);

@@ -9,7 +9,8 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { refuse } from '../../budget/refusal.ts';
 import { EMPTY, type Span } from '../../commands/collection.ts';
-import { DEPTH_MAX, DOCUMENT_BYTES_MAX, EDITS_MAX, TOO_DEEP, TOO_LARGE } from './limits.ts';
+import { DEPTH_MAX, EDITS_MAX, TOO_DEEP, tooLarge } from './limits.ts';
+import { bytesMaxOf } from './meter.ts';
 import { COMMA, OPEN_ARRAY, OPEN_OBJECT, TextBuffer } from './text.ts';
 import { type JsonTree, type Node, ROOT, treeOf } from './tree.ts';
 
@@ -22,8 +23,8 @@ interface Edit {
 }
 
 const TOO_MANY = `ERR the command changes more than ${EDITS_MAX} places of the document`;
-/** It bounds the memory of texts that rule 1 would drop. */
-const ADDED_BYTES_MAX = 4 * DOCUMENT_BYTES_MAX;
+/** The added texts may have the size of so many documents. That bounds the memory of those that rule 1 would drop. */
+const ADDED_DOCUMENTS_MAX = 4;
 const EDIT_WORK = WORK.KEY / 2;
 
 export class Edits {
@@ -75,7 +76,8 @@ export class Edits {
   *result(): Job<Span> {
     const tree = this.#tree;
     const { source, meter } = tree;
-    const output = new TextBuffer(tree.text(ROOT).bytes + this.#addedBytes + this.#edits.length);
+    const expectedBytes = tree.text(ROOT).bytes + this.#addedBytes + this.#edits.length;
+    const output = new TextBuffer(expectedBytes, meter);
     let copied = tree.start(ROOT);
     let previous = -1;
     meter.spend(WORK.KEY + EDIT_WORK * this.#edits.length);
@@ -105,7 +107,8 @@ export class Edits {
   #add(kind: Edit['kind'], from: number, to: number, text: Span): void {
     if (this.#edits.push({ kind, from, to, text }) > EDITS_MAX) refuse(TOO_MANY);
     this.#addedBytes += text.bytes;
-    if (this.#addedBytes > ADDED_BYTES_MAX) refuse(TOO_LARGE);
+    const bytesMax = bytesMaxOf(this.#tree.meter);
+    if (this.#addedBytes > ADDED_DOCUMENTS_MAX * bytesMax) refuse(tooLarge(bytesMax));
     this.#tree.meter.spend(EDIT_WORK);
   }
 }

@@ -3,11 +3,12 @@ import { checkWholeStore } from '../../apply/check.ts';
 import { Replica } from '../../apply/testing/fixture.ts';
 import { get, newReplica, send } from '../../apply/testing/fixture-json.ts';
 import { call, reply, runInSlices } from '../../apply/testing/fixture-words.ts';
+import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import { contentDigest } from '../../engine/totals.ts';
+import { USUAL_NAMED } from '../../named-settings.ts';
 import { STATUS } from '../../types.ts';
 import {
   DEPTH_MAX,
-  DOCUMENT_BYTES_MAX,
   EDITS_MAX,
   MATCHES_MAX,
   NESTING_MAX,
@@ -199,11 +200,13 @@ describe('limits:', () => {
   });
 
   test('a document is as large as a value', () => {
-    const replica = newReplica();
-    const text = `"${'x'.repeat(DOCUMENT_BYTES_MAX - 3)}"`;
+    const protoMaxBulkLen = 2 ** 20;
+    const named = { ...USUAL_NAMED, protoMaxBulkLen };
+    const replica = Replica.formed({ featureLevel: FEATURE_LEVEL_MAX, named });
+    const text = `"${'x'.repeat(protoMaxBulkLen - 3)}"`;
     expect(reply(replica, ['JSON.SET', 'd', '$', text])).toBe('+OK\r\n');
     expect(send(replica, 'JSON.STRAPPEND d "yy"')).toContain('would be larger');
-    expect(send(replica, 'JSON.STRAPPEND d "y"')).toBe(`:${DOCUMENT_BYTES_MAX - 2}`);
+    expect(send(replica, 'JSON.STRAPPEND d "y"')).toBe(`:${protoMaxBulkLen - 2}`);
   });
 
   test('a path has a length, a nesting, and a number of matches and of changes', () => {

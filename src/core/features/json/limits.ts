@@ -1,8 +1,7 @@
 /** The bounds of JSON commands. All are replicated behaviour. */
-import { VALUE_BYTES_MAX } from '../../types.ts';
 
-/** The size of a document's compact text. Any stored document fits into one JSON.SET. */
-export const DOCUMENT_BYTES_MAX = VALUE_BYTES_MAX;
+/** The size of a document's compact text at the highest settings. meter.ts has the limit in force. */
+export const DOCUMENT_BYTES_MAX = 256 * 1024 * 1024;
 /** How many arrays and objects may enclose each other. Redis has the same limit. */
 export const DEPTH_MAX = 128;
 export const NUMBER_BYTES_MAX = 1024;
@@ -16,5 +15,6 @@ export const EDITS_MAX = 100_000;
 /** The size of a regular expression, after its counted repetitions have been written out. */
 export const PATTERN_STATES_MAX = 4096;
 
-export const TOO_LARGE = `ERR the JSON document would be larger than ${DOCUMENT_BYTES_MAX} bytes`;
+export const tooLarge = (bytesMax: number): string =>
+  `ERR the JSON document would be larger than ${bytesMax} bytes`;
 export const TOO_DEEP = `ERR the JSON document would be nested deeper than ${DEPTH_MAX} levels`;

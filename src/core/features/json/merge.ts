@@ -24,7 +24,7 @@ export function* mergeInto(target: Value, patch: Value, edits: Edits): Job {
     if (patch.tree.kind(change) === 'null') edits.remove(child);
     else yield* mergeInto({ tree, node: child }, { tree: patch.tree, node: change }, edits);
   }
-  const added = new TextBuffer(0);
+  const added = new TextBuffer(0, tree.meter);
   yield* writeMembers(patch, unused, added);
   added.dropComma();
   if (added.used > 0) edits.append(node, added.span);
@@ -33,7 +33,7 @@ export function* mergeInto(target: Value, patch: Value, edits: Edits): Job {
 /** Returns what the patch makes of a missing value, or of one that is no object. */
 export function* withoutNulls(tree: JsonTree, node: Node): Job<Span> {
   if (!tree.isObject(node)) return tree.text(node);
-  const output = new TextBuffer(tree.text(node).bytes);
+  const output = new TextBuffer(tree.text(node).bytes, tree.meter);
   tree.meter.spend(output.bytes.length);
   yield* writeObject({ tree, node }, output);
   return output.span;

@@ -6,6 +6,7 @@ import { orRefusal } from '../../budget/refusal.ts';
 import { copyOf, type Span } from '../../commands/collection.ts';
 import { Compactor } from './compactor.ts';
 import { Members } from './members.ts';
+import { bytesMaxOf } from './meter.ts';
 import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, TextBuffer } from './text.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';
 
@@ -45,6 +46,7 @@ export function* parse(input: Span, meter: Meter): Job<Parsed> {
     return { text: short === null ? yield* withoutRepeats(text, meter) : text, depth };
   }
   const compactor = new Compactor();
+  compactor.bytesMax = bytesMaxOf(meter);
   compactor.begin(input);
   while (!compactor.isDone) {
     meter.spend(compactor.readBlock());
@@ -63,7 +65,7 @@ export function* compactText(input: Span, meter: Meter): Job<Span | string> {
 
 /** As in Redis, a repeated name keeps its first place and gets its last value. */
 function* withoutRepeats(text: Span, meter: Meter): Job<Span> {
-  const output = new TextBuffer(text.bytes);
+  const output = new TextBuffer(text.bytes, meter);
   yield* writeOnce(yield* treeOf(text, meter), ROOT, output);
   meter.spend(output.used);
   return output.span;

@@ -3,8 +3,11 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { refuse } from '../../budget/refusal.ts';
 import { spanOfText } from '../../commands/arguments.ts';
+import { copyPieces } from '../../commands/cells/words.ts';
 import type { Span } from '../../commands/collection.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
 import type { Run } from '../../commands/row.ts';
+import type { RespWriter } from '../../commands/writer.ts';
 import { type JsonCall, jsonCommand, noSuchPath, OTHER_TYPE } from './call.ts';
 import { JSON_DOCUMENT, textOf } from './document.ts';
 import { COMPACT, Layout } from './layout.ts';
@@ -26,9 +29,19 @@ export const get: Run = (args, keys, out) => {
   if (document === null) return out.error(OTHER_TYPE);
   if (!document.exists) return out.null();
   const text = textOf(document);
+  if (text.pieces !== undefined) return writeLong(text, keys, out, !root.isLegacy);
   keys.spend(text.bytes);
   return root.isLegacy ? out.span(text) : out.bracketed(text);
 };
+
+/** Writes a text that has pieces. With `isInArray`, it is the only element of an array. */
+function* writeLong({ pieces, bytes }: Span, keys: KeySpace, out: RespWriter, isInArray: boolean) {
+  out.beginPieces(isInArray ? bytes + 2 : bytes);
+  if (isInArray) out.raw('[');
+  yield* copyPieces(pieces!, { from: 0, to: bytes }, keys, out);
+  if (isInArray) out.raw(']');
+  out.endPieces();
+}
 
 function* readOptions(call: JsonCall) {
   const { args, meter } = call;
@@ -99,9 +112,12 @@ export const mget = jsonCommand(function* (call) {
     keys.spend(WORK.KEY + args.bytes[word]!);
     const document = keys.sourceCollection(args, word, JSON_DOCUMENT);
     if (document?.exists !== true) out.null();
-    else if (steps.length === 0 && isLegacy) out.span(textOf(document));
-    else if (steps.length === 0) out.bracketed(textOf(document));
-    else {
+    else if (steps.length === 0) {
+      const text = textOf(document);
+      if (text.pieces !== undefined) yield* writeLong(text, keys, out, !isLegacy);
+      else if (isLegacy) out.span(text);
+      else out.bracketed(text);
+    } else {
       const tree = yield* call.tree(document);
       const nodes = yield* call.select(tree, steps);
       const { mark } = out;

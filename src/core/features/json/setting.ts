@@ -8,7 +8,7 @@ import { keyEvent } from '../../commands/events.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import type { Run } from '../../commands/row.ts';
 import { type JsonCall, jsonCommand, NO_SUCH_KEY, OTHER_TYPE, REFUSAL_WORK } from './call.ts';
-import { JSON_DOCUMENT, storeText, textOf } from './document.ts';
+import { JSON_DOCUMENT, storeText } from './document.ts';
 import { Edits } from './edits.ts';
 import { mergeInto, withoutNulls } from './merge.ts';
 import { type Parsed, parseShort, SHORT_INPUT_BYTES } from './parse.ts';
@@ -52,7 +52,7 @@ const setAnywhere = jsonCommand(function* (call) {
   const path = call.path(2);
   const value = yield* call.value(3);
   const document = call.document();
-  const old = document.exists ? textOf(document) : null;
+  const old = document.exists ? call.text(document) : null;
   const text = yield* textAfterSet(call, old, { path, value, condition });
   if (text === null) return call.out.null();
   storeText(document, text, call.keys);
@@ -79,7 +79,7 @@ function* textAfterSet(
   const nodes = yield* call.select(tree, path.steps);
   if (condition === (nodes.length === 0 ? 'XX' : 'NX')) return null;
   const edits = new Edits(tree, value.depth);
-  if (nodes.length === 0) addMember(edits, yield* vacancyOf(call, tree, path), value.text);
+  if (nodes.length === 0) addMember(call, edits, yield* vacancyOf(call, tree, path), value.text);
   for (const node of nodes) {
     edits.replace(node, value.text);
     if (meter.isDue) yield;
@@ -102,9 +102,9 @@ function* vacancyOf(call: JsonCall, tree: JsonTree, path: JsonPath): Job<Vacancy
   return parent === undefined || !tree.isObject(parent) ? null : { parent, name: last.name };
 }
 
-function addMember(edits: Edits, vacancy: Vacancy | null, value: Span): void {
+function addMember(call: JsonCall, edits: Edits, vacancy: Vacancy | null, value: Span): void {
   if (vacancy === null) return;
-  const member = new TextBuffer(vacancy.name.bytes + 1 + value.bytes);
+  const member = new TextBuffer(vacancy.name.bytes + 1 + value.bytes, call.meter);
   member.add(vacancy.name);
   member.byte(COLON);
   member.add(value);
@@ -152,7 +152,7 @@ function* textAfterFurtherSet(
     const [parent, { name }] = [yield* counterpartOf(old, vacancy.parent, tree), vacancy];
     const isFree =
       parent !== NO_NODE && tree.isObject(parent) && tree.member(parent, name) === NO_NODE;
-    if (isFree) addMember(edits, { parent, name }, value.text);
+    if (isFree) addMember(call, edits, { parent, name }, value.text);
   }
   return edits.isEmpty ? null : yield* edits.result();
 }
@@ -173,7 +173,7 @@ export const mset = jsonCommand(function* (call) {
     };
     const document = call.document(word);
     const earlier = texts.get(document);
-    const old = earlier ?? (document.exists ? textOf(document) : null);
+    const old = earlier ?? (document.exists ? call.text(document) : null);
     const text =
       earlier !== undefined && call.isAsInRedis
         ? yield* textAfterFurtherSet(call, document, earlier, assignment)
@@ -181,7 +181,7 @@ export const mset = jsonCommand(function* (call) {
     if (text === null) isComplete = false;
     else texts.set(document, text);
     // All new texts are held until the end, so each counts in full towards the request's limit.
-    keys.charge(WORK.KEY + args.bytes[word]! + (text?.bytes ?? 0));
+    meter.hold(WORK.KEY + args.bytes[word]! + (text?.bytes ?? 0));
     if (meter.isDue) yield;
   }
   for (const [document, text] of texts) {
@@ -213,7 +213,7 @@ export const merge = jsonCommand(function* (call) {
   const edits = new Edits(tree, patch.depth);
   if (nodes.length === 0) {
     const value = yield* newValueOf(call, patch);
-    addMember(edits, yield* vacancyOf(call, tree, path), value);
+    addMember(call, edits, yield* vacancyOf(call, tree, path), value);
   }
   if (nodes.length === 0 && edits.isEmpty) return out.null();
   for (const node of nodes) yield* mergeInto({ tree, node }, { tree: patch, node: ROOT }, edits);

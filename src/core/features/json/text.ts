@@ -12,7 +12,8 @@ import type { Job } from '../../budget/job.ts';
 import type { Meter } from '../../budget/meter.ts';
 import { refuse } from '../../budget/refusal.ts';
 import { type Span, spanOf } from '../../commands/collection.ts';
-import { DOCUMENT_BYTES_MAX, TOO_LARGE } from './limits.ts';
+import { tooLarge } from './limits.ts';
+import { bytesMaxOf } from './meter.ts';
 
 export const QUOTE = 0x22;
 export const BACKSLASH = 0x5c;
@@ -70,7 +71,7 @@ export function* unquoted(text: Span, meter: Meter): Job<Span> {
   const inside = source.subarray(text.at + 1, end);
   meter.spend(WORK.CELL + text.bytes);
   if (!inside.includes(BACKSLASH)) return spanOf(inside);
-  const content = new TextBuffer(inside.length);
+  const content = new TextBuffer(inside.length, meter);
   for (let at = text.at + 1; at < end;) {
     at = unescapeBlock(content, source, at, Math.min(end, at + LOOP_BLOCK_BYTES));
     meter.spend(WORK.STEP * Math.min(inside.length, LOOP_BLOCK_BYTES));
@@ -98,9 +99,11 @@ function unescapeBlock(content: TextBuffer, source: Uint8Array, from: number, to
 export class TextBuffer {
   bytes: Uint8Array;
   used = 0;
+  readonly #bytesMax: number;
 
-  constructor(expectedBytes: number) {
-    this.bytes = new Uint8Array(Math.min(expectedBytes, DOCUMENT_BYTES_MAX + 1));
+  constructor(expectedBytes: number, meter: Meter) {
+    this.#bytesMax = bytesMaxOf(meter);
+    this.bytes = new Uint8Array(Math.min(expectedBytes, this.#bytesMax + 1));
   }
 
   get span(): Span {
@@ -136,9 +139,9 @@ export class TextBuffer {
 
   #makeRoom(more: number): void {
     const size = this.used + more;
-    if (size > DOCUMENT_BYTES_MAX) refuse(TOO_LARGE);
+    if (size > this.#bytesMax) refuse(tooLarge(this.#bytesMax));
     if (size <= this.bytes.length) return;
-    const bytes = new Uint8Array(Math.min(DOCUMENT_BYTES_MAX, Math.max(size, 2 * this.used)));
+    const bytes = new Uint8Array(Math.min(this.#bytesMax, Math.max(size, 2 * this.used)));
     bytes.set(this.bytes.subarray(0, this.used));
     this.bytes = bytes;
   }

@@ -1,6 +1,7 @@
 /** PUBLISH changes no key. It goes through the log so that every node gets the message. */
 
 import { CHANNEL_BYTES_MAX } from '../../access/channels.ts';
+import { SINCE } from '../../capabilities.ts';
 import { CHANGES, COMMAND, commands, NO_KEY, type Run } from '../../commands/row.ts';
 import { storeOf } from '../../engine/transactions/call.ts';
 import { receiversOf } from './in-scripts.ts';
@@ -11,6 +12,8 @@ export const LONG_CHANNEL = `ERR a channel's name cannot be longer than ${CHANNE
 /** These keep the messages of one request far below what a node can queue. */
 const MESSAGE_WORK = 512;
 const WORK_PER_BYTE = 4;
+/** One message counts at most this share of the request's limit. So a request can have three of any size. */
+const SHARE_MAX = 0.26;
 
 /** Replicas do not know the subscribers. Outside a script, the client's node replaces the 0 with their number. */
 const publish =
@@ -20,7 +23,8 @@ const publish =
     const receivers = keys.isInScript ? receiversOf(storeOf(keys), args.view(1), isShard) : 0;
     if (receivers === null) return out.error(UNCOUNTED);
     const work = MESSAGE_WORK + WORK_PER_BYTE * (args.bytes[1]! + args.bytes[2]!);
-    if (keys.charge(work)) keys.publish(args, isShard);
+    const workMax = keys.level < SINCE.largeValues ? work : storeOf(keys).workBytesMax * SHARE_MAX;
+    if (keys.charge(work < workMax ? work : workMax | 0)) keys.publish(args, isShard);
     out.integer(receivers);
   };
 

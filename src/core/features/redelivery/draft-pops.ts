@@ -40,6 +40,7 @@ import {
   HELD_NAME_BYTES,
   KEY_BYTES_MAX,
   KEY_OVERHEAD_BYTES,
+  VALUE_BYTES_MAX,
 } from '../../types.ts';
 import { addMember, scoreIn } from '../zsets/public.ts';
 import { HeldKeys } from './held-keys.ts';
@@ -253,7 +254,10 @@ export class DraftHeldPops implements Pops {
 
   /** `bytes` must not change afterwards. */
   write(ticket: Span, bytes: Uint8Array): void {
-    const { call } = this.#context;
+    const { call, draft } = this.#context;
+    // Each part counts in full below.
+    if (bytes.length > VALUE_BYTES_MAX && call.level >= SINCE.largeValues)
+      draft.workBytes += call.workOfLongValue(bytes.length) - bytes.length;
     let [part, isLonger] = [0, false];
     for (let at = 0; at < bytes.length; at += PART_BYTES) {
       const record = call.catalog(recordName(ticket, part++));

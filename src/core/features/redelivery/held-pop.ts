@@ -27,9 +27,10 @@ import {
 export const TICKET_BYTES = 16;
 /** The first bytes of a ticket name the run of a node. */
 export const HOLDER_BYTES = 8;
-/** A record of exactly this size may be continued by another, whose name has one more byte. */
+/** A record of exactly this size may be continued by another, whose name ends in the part's number. */
 export const PART_BYTES = 128 * 1024;
-export const PARTS_MAX = 128;
+/** The parts of a longer pop do not fit into one request. */
+const SHORT_POP_BYTES_MAX = 15 * 1024 * 1024;
 export const DATABASE_AT = 12;
 const HEAD_BYTES = 16;
 const EXPIRY_BYTES = 8;
@@ -57,10 +58,11 @@ export const scoreOfWord = ({ source, at, bytes }: Span): number =>
 
 /** The name of one of a held pop's records. */
 export function recordName({ source, at }: Span, part: number): Uint8Array {
-  const name = new Uint8Array(HELD_NAME_BYTES + Math.sign(part));
+  const name = new Uint8Array(HELD_NAME_BYTES + Math.sign(part) + Number(part > 0xff));
   name[0] = HELD_MARK;
   copyBytes(name, 1, source, at, TICKET_BYTES);
   if (part > 0) name[HELD_NAME_BYTES] = part;
+  if (part > 0xff) name[HELD_NAME_BYTES + 1] = part >>> 8;
   return name;
 }
 
@@ -87,11 +89,15 @@ export function writeHeldPop(target: Uint8Array, pop: HeldPop): Uint8Array {
 export const encodeHeldPop = (pop: HeldPop): Uint8Array =>
   writeHeldPop(new Uint8Array(sizeOfHeldPop(pop)), pop);
 
-/** Cuts the bytes of a held pop into the words of REDELIVER COPY. */
-export const cutIntoParts = (bytes: Uint8Array): Uint8Array[] =>
-  Array.from({ length: Math.ceil(bytes.length / PART_BYTES) }, (_, part) =>
-    bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES),
+/** Cuts the bytes of a held pop into the words of REDELIVER COPY. Those of a long pop are long, so a node takes them in pieces. */
+export function cutIntoParts(bytes: Uint8Array): Uint8Array[] {
+  const longWords = Math.ceil(bytes.length / (2 * VALUE_BYTES_MAX));
+  const size =
+    bytes.length > SHORT_POP_BYTES_MAX ? Math.ceil(bytes.length / longWords) : PART_BYTES;
+  return Array.from({ length: Math.ceil(bytes.length / size) }, (_, part) =>
+    bytes.subarray(part * size, (part + 1) * size),
   );
+}
 
 function putWord(target: Uint8Array, to: number, { source, at, bytes }: Span): number {
   putU32BE(target, to, bytes);
@@ -102,13 +108,15 @@ function putWord(target: Uint8Array, to: number, { source, at, bytes }: Span): n
 /** The revision of the pop, from its first record. */
 export const revisionOfHeldPop = (first: Uint8Array): number => getU64BE(first, 0);
 
-/** Returns null if the bytes are malformed. The spans refer to `source`. */
-export function readHeldPop(source: Uint8Array): HeldPop | null {
-  if (source.length < HEAD_BYTES || source.length > PARTS_MAX * PART_BYTES) return null;
+/** Returns null if the bytes are malformed. The spans refer to `source`. Only a list's element may be long. */
+export function readHeldPop(source: Uint8Array, allowsLong = true): HeldPop | null {
+  if (source.length < HEAD_BYTES) return null;
+  const isLong = allowsLong && POP_ENDS[source[13]!] !== 'SCORE';
+  const wordBytesMax = isLong ? source.length : VALUE_BYTES_MAX;
   const words: Span[] = [];
   for (let at = HEAD_BYTES; at < source.length;) {
     const bytes = source.length - at < 4 ? -1 : getU32BE(source, at);
-    if (bytes < 0 || bytes > Math.min(VALUE_BYTES_MAX, source.length - at - 4)) return null;
+    if (bytes < 0 || bytes > Math.min(wordBytesMax, source.length - at - 4)) return null;
     words.push({ source, at: at + 4, bytes });
     at += 4 + bytes;
   }

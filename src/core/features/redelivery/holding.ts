@@ -13,7 +13,14 @@ import { HELD_MARK, HELD_NAME_BYTES } from '../../types.ts';
 import type { Addition, Holding, Mirrored, MirrorStep, Standby, Write } from '../holding.ts';
 import type { Ask, KeyRing, Reply, Talk } from '../talk.ts';
 import { forEachHeld, heldElements } from './draft-pops.ts';
-import { type HeldPop, partsOf, readHeldPop, ticketIn, wordsPerElement } from './held-pop.ts';
+import {
+  cutIntoParts,
+  type HeldPop,
+  partsOf,
+  readHeldPop,
+  ticketIn,
+  wordsPerElement,
+} from './held-pop.ts';
 import { TICKETS_MAX } from './table.ts';
 
 const storedParts = (state: StoreState, ticket: Uint8Array): Uint8Array[] =>
@@ -161,8 +168,8 @@ class MirroredPops implements Mirrored {
     if (kind !== 'round') forEachHeld(this.#state, (ticket) => tickets.add(latin1(ticket)));
     for (const name of tickets) {
       const ticket = latin1Bytes(name);
-      const parts = storedParts(this.#state, ticket);
-      const pop = readHeldPop(concatBytes(parts));
+      const bytes = concatBytes(storedParts(this.#state, ticket));
+      const pop = readHeldPop(bytes);
       const holder = this.#sent.get(name);
       if (pop === null) {
         this.#sent.delete(name);
@@ -171,7 +178,7 @@ class MirroredPops implements Mirrored {
       }
       const group = ownerOf(this.#standby.ring, pop.key);
       this.#sent.set(name, group);
-      yield [group, 0, ['REDELIVER', 'COPY', ticket, ...parts]];
+      yield [group, 0, ['REDELIVER', 'COPY', ticket, ...cutIntoParts(bytes)]];
     }
   }
 

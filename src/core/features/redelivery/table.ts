@@ -11,6 +11,7 @@ import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import { AFTER_TWO } from '../../commands/long-words.ts';
 import {
   COMMAND,
   commands,
@@ -83,7 +84,8 @@ const copy: Run = (args, keys, out) => {
   const hasDefaults = keys.level >= SINCE.defaultRedelivery;
   if (!keys.isFollowing && !hasDefaults) return out.error('ERR only an importer may send this');
   const bytes = concatBytes(Array.from({ length: args.count - 3 }, (_, n) => args.view(3 + n)));
-  const pop = args.bytes[2] === TICKET_BYTES ? readHeldPop(bytes) : null;
+  const allowsLong = keys.level >= SINCE.largeValues;
+  const pop = args.bytes[2] === TICKET_BYTES ? readHeldPop(bytes, allowsLong) : null;
   const isValid = pop !== null && (hasDefaults ? keys.group.owns(pop.key) : pop.expiresAt === null);
   if (!isValid) return out.error('ERR the ticket or the held pop is not valid');
   heldPopsOf(storeOf(keys)).write(spanOf(args.view(2)), bytes);
@@ -122,7 +124,7 @@ const FIRST_COMMANDS = commands('server', SINCE.redelivery, [
   ['REDELIVER|RETURN tickets', 3, SETTLES, NO_KEY, giveBack,
     'Puts the elements of held pops back, and counts the pops that need another request'],
   ['REDELIVER|COPY ticket part [part ...]', -4, SETTLES, NO_KEY, copy,
-    "Stores a held pop of a standby's source, or one that RELEASE has returned"],
+    "Stores a held pop of a standby's source, or one that RELEASE has returned", { mayBeLong: AFTER_TWO }],
   ['REDELIVER|LIST group after', 4, COMMAND.ADMIN | COMMAND.RESTORES | READS | SLOW, NO_KEY, inGroup(list),
     'Returns a page of the held pops of a group, in the order of their tickets', { passesFence: true }],
 ]);

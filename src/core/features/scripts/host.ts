@@ -20,6 +20,7 @@ import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { failureText } from '../../commands/failures.ts';
 import { hasLongKey, takesStoredLongKeys } from '../../commands/long-keys.ts';
+import { longWordError, tooLongText } from '../../commands/long-words.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
 import {
@@ -78,6 +79,9 @@ export class Host implements ScriptHost {
   /** Takes the replies of replayed commands, which nobody reads. */
   readonly #unread = new RespWriter();
   #sentBytes = 0;
+  /** The bytes of the words above 8 MiB, of the running command and of all. They have a limit of their own. */
+  #longBytes = 0;
+  #allLongBytes = 0;
   /** The running command: the rest of it, or the reply of its steps. */
   #job: Job | null = null;
   #reply: Reply | null = null;
@@ -104,6 +108,8 @@ export class Host implements ScriptHost {
     this.#words.rewind();
     this.#args.begin(NONE);
     this.#sentBytes = 0;
+    this.#longBytes = 0;
+    this.#allLongBytes = 0;
     this.#job = null;
     this.#reply = null;
     this.#out = null;
@@ -236,7 +242,13 @@ export class Host implements ScriptHost {
     if (this.#hasLongKey && !takesStoredLongKeys(command, words, level)) {
       return failureText('KEY_TOO_LARGE');
     }
-    if (longest > VALUE_BYTES_MAX) return failureText('VALUE_TOO_LARGE');
+    const { valueBytesMax } = this.#state;
+    if (longest > valueBytesMax) {
+      const hasSetting = level >= SINCE.largeValues;
+      return hasSetting ? tooLongText('a value', valueBytesMax) : failureText('VALUE_TOO_LARGE');
+    }
+    const longWord = longest > VALUE_BYTES_MAX ? longWordError(command, words) : null;
+    if (longWord !== null) return longWord;
     const { observer } = this.#services;
     if (observer?.isOn) observer.noteScriptCommand(command, words);
     if (this.#state.settings!.groupCount === 1 || this.#staysInGroup(command, words)) return null;
@@ -311,8 +323,8 @@ export class Host implements ScriptHost {
       const { used } = payload;
       call.isPaged = (command.flags & COMMAND.PAGED) !== 0;
       this.#reply = beginSteps(context, command.translate!);
-      if (mayBeLong) this.#sentBytes += payload.used - used;
-      if (payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
+      if (mayBeLong) this.#sentBytes += Math.max(0, payload.used - used - this.#longBytes);
+      if (payload.used > TX_BYTES_MAX + this.#allLongBytes) return RUN.TOO_LARGE;
     }
     return this.#proceed();
   }
@@ -349,10 +361,17 @@ export class Host implements ScriptHost {
   #keep(command: Callable, words: Arguments, out: RespWriter): boolean {
     const { source, at, bytes, count } = words;
     let size = 0;
-    for (let word = 0; word < count; word++) size += bytes[word]!;
-    this.#sentBytes += size;
+    let longBytes = 0;
+    for (let word = 0; word < count; word++) {
+      size += bytes[word]!;
+      if (bytes[word]! > VALUE_BYTES_MAX) longBytes += bytes[word]!;
+    }
+    this.#sentBytes += size - longBytes;
+    this.#longBytes = longBytes;
+    this.#allLongBytes += longBytes;
+    if (this.#allLongBytes > this.#state.settings!.named.requestMemoryBytes) return false;
     const sentBytesMax = this.fuel.mayBeLong ? SENT_BYTES_MAX : TX_BYTES_MAX;
-    if (size > TX_BYTES_MAX || this.#sentBytes > sentBytesMax) return false;
+    if (size - longBytes > TX_BYTES_MAX || this.#sentBytes > sentBytesMax) return false;
     this.#state.budget.spent += size;
     const { effects } = this;
     const arena = this.#words;

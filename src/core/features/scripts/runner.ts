@@ -58,6 +58,9 @@ import { type ScriptServices, scriptingOf } from './services.ts';
 /** So much fuel of loading libraries counts as one byte of a request's work. That allows a few seconds. */
 const LOAD_FUEL_PER_BYTE = 8;
 
+/** Lua has room for two values at their limit, and for the buffer through which each arrives. */
+const LONG_COPIES = 3;
+
 const TOO_LARGE = 'ERR The script is larger than 1 MiB. Pass its data as arguments.';
 const NO_ROOM = 'OOM The loaded scripts have no room for this one. Use SCRIPT FLUSH or free data.';
 const NOTHING: Script = { sha: '', source: new Uint8Array(0) };
@@ -265,6 +268,8 @@ export class ScriptRunner {
     fuel.begin(settings!.scriptBudget, this.#fuelUsed, isAtLongLevel && !hasRunAway, mayWalk);
     this.#run.fuel = fuel.granted;
     this.#run.isVersion74 = settings!.featureLevel >= SINCE.redis8;
+    const hasLongValues = settings!.featureLevel >= SINCE.largeValues;
+    this.#run.longBytesMax = hasLongValues ? LONG_COPIES * this.#state.valueBytesMax : 0;
     budget.spent = 0;
     call.isInScript = true;
     // Also after it has run away, so that its commands give the same replies.

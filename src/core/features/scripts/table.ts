@@ -2,6 +2,7 @@
 
 import { SINCE } from '../../capabilities.ts';
 import { hasFlushSyntax } from '../../commands/databases.ts';
+import { AFTER_TWO } from '../../commands/long-words.ts';
 import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';
 import {
   CHANGES,
@@ -51,13 +52,14 @@ export const COUNTED_KEYS: KeyWords = [0, 0, 0, 2];
 export const RUNS = CHANGES | COMMAND.SCRIPT;
 export const RUNS_READ_ONLY = READS | COMMAND.SCRIPT;
 export const WORDS = 'numkeys [key ...] [argument ...]';
+export const LONG_ARGUMENTS = { mayBeLong: AFTER_TWO };
 
 // biome-ignore format: a table
 export const SCRIPT_COMMANDS = commands('scripting', SINCE.scripts, [
   [`EVAL script ${WORDS}`, -3, RUNS, COUNTED_KEYS,
-    evaluate({ isBySha: false, isReadOnly: false }), 'Runs a Lua script, and keeps it for EVALSHA', { scriptCache: 'keeps' }],
+    evaluate({ isBySha: false, isReadOnly: false }), 'Runs a Lua script, and keeps it for EVALSHA', { ...LONG_ARGUMENTS, scriptCache: 'keeps' }],
   [`EVALSHA sha1 ${WORDS}`, -3, RUNS, COUNTED_KEYS,
-    evaluate({ isBySha: true, isReadOnly: false }), 'Runs a loaded script'],
+    evaluate({ isBySha: true, isReadOnly: false }), 'Runs a loaded script', LONG_ARGUMENTS],
   [`EVAL_RO script ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS,
     evaluate({ isBySha: false, isReadOnly: true }), 'Runs a Lua script that only reads'],
   [`EVALSHA_RO sha1 ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS,

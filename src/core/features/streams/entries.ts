@@ -12,6 +12,7 @@ import {
 } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import { tooLongText, VALUES_OF_PAIRS } from '../../commands/long-words.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   BLIND,
@@ -50,6 +51,7 @@ import { POLICY_SYNTAX, VISITING_POLICIES } from './references.ts';
 import {
   addedOf,
   deletedIdOf,
+  ENTRY_SLACK_BYTES,
   encodeFields,
   entryKey,
   lastIdOf,
@@ -108,9 +110,14 @@ function advance(stream: Collection, wish: Wish): string | null {
 }
 
 /** Adds an entry and leaves its id in NEW_KEY, or returns the text of an error. */
-function append(stream: Collection, wish: Wish, value: Span, clockMs: number): string | null {
-  if (value.bytes > CELL_PART_BYTES_MAX) return 'ERR Elements are too large to be stored';
-  const refusal = wish === null && advanceQuickly(stream, clockMs) ? null : advance(stream, wish);
+function append(stream: Collection, wish: Wish, value: Span, keys: KeySpace): string | null {
+  if (value.bytes > CELL_PART_BYTES_MAX) {
+    if (keys.level < SINCE.largeValues) return 'ERR Elements are too large to be stored';
+    if (value.bytes > keys.valueBytesMax + ENTRY_SLACK_BYTES)
+      return tooLongText('the fields and values of an entry', keys.valueBytesMax);
+  }
+  const isQuick = wish === null && advanceQuickly(stream, keys.clockMs);
+  const refusal = isQuick ? null : advance(stream, wish);
   if (refusal !== null) return refusal;
   stream.meta.setBigInt64(META.ADDED, addedOf(stream) + 1n);
   copyId(NEW_KEY.source, 0, stream.meta, META.LAST_ID);
@@ -156,7 +163,7 @@ const xadd: Run = (args, keys, out) => {
   if (option > 0 || trimming.policy !== null) {
     return addSlowly({ stream, trimming, wish, option, first: word + 1 }, args, keys, out);
   }
-  const refusal = append(stream, wish, encodeFields(args, word + 1, keys), keys.clockMs);
+  const refusal = append(stream, wish, encodeFields(args, word + 1, keys), keys);
   if (refusal !== null) return out.error(refusal);
   if (trimming.trim(stream.cells) > 0) stream.notify('xtrim');
   writeIdIn(out, NEW_KEY);
@@ -187,7 +194,7 @@ function* addSlowly(addition: Addition, args: Arguments, keys: KeySpace, out: Re
       return out.string(formatId(known));
     }
   }
-  const refusal = append(stream, wish, encodeFields(args, first, keys), keys.clockMs);
+  const refusal = append(stream, wish, encodeFields(args, first, keys), keys);
   if (refusal !== null) return out.error(refusal);
   const id = lastIdOf(stream);
   if (message !== null && isStorable(message)) new Producers(stream).add(message, id, keys.clockMs);
@@ -324,7 +331,7 @@ const ALL_OR_COUNT = countOption(Number.MAX_SAFE_INTEGER);
 // biome-ignore format: a table
 export const ENTRY_COMMANDS = commands('stream', SINCE.collections, [
   [`XADD key [NOMKSTREAM] ${POLICY_SYNTAX} [IDMPAUTO pid | IDMP pid iid] [${TRIMMING}] <* | id> field value [field value ...]`, -5, GROWS | SHALLOW | BLIND,
-    ONE_KEY, xadd, 'Adds an entry to a stream, and returns its id', { events: emits('t', 'xadd'), visitsPendingWith: VISITING_POLICIES }],
+    ONE_KEY, xadd, 'Adds an entry to a stream, and returns its id', { events: emits('t', 'xadd'), mayBeLong: VALUES_OF_PAIRS, visitsPendingWith: VISITING_POLICIES }],
   [`XTRIM key ${TRIMMING} ${POLICY_SYNTAX}`, -4, FREES | SHALLOW | BLIND, ONE_KEY, xtrim,
     'Removes the oldest entries of a stream', { events: emits('t', 'xtrim'), visitsPendingWith: VISITING_POLICIES }],
   ['XDEL key id [id ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, xdel,

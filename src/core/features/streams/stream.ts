@@ -9,13 +9,16 @@ import { copyBytes } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
 import { complete, type Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { eachCell, writePieces } from '../../commands/cells/words.ts';
+import { copyPieces, eachCell } from '../../commands/cells/words.ts';
 import { type Cells, type Collection, type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { ID_BYTES, ID_MAX, type Id, idIn, idInView, putId, writeIdIn } from './ids.ts';
 
 export const META = { LAST_ID: 0, DELETED_ID: 16, ADDED: 32, LAST_NUMBER: 40 } as const;
+
+/** An entry may have so many bytes of other fields beside a value at its limit. */
+export const ENTRY_SLACK_BYTES = 64 * 1024;
 
 /** It holds nothing between commands. */
 const SHORT_VALUE = new Uint8Array(4096);
@@ -132,7 +135,9 @@ export function* writeLongEntry({ key, value }: Cells, keys: KeySpace, out: Resp
   for (let left = words; left > 0; left--) {
     const length = nextNumber();
     at += length;
-    yield* writePieces(pieces, { from: at - length, to: at }, keys, out);
+    out.beginPieces(length);
+    yield* copyPieces(pieces, { from: at - length, to: at }, keys, out);
+    out.endPieces();
     if (keys.isDue) yield;
   }
 }

@@ -16,7 +16,14 @@ import {
 } from '../../../commands/row.ts';
 import { NAME_BYTES_MAX } from '../../../commands/shebang.ts';
 import { scriptsOf } from '../runner.ts';
-import { COUNTED_KEYS, keyCountFault, RUNS, RUNS_READ_ONLY, WORDS } from '../table.ts';
+import {
+  COUNTED_KEYS,
+  keyCountFault,
+  LONG_ARGUMENTS,
+  RUNS,
+  RUNS_READ_ONLY,
+  WORDS,
+} from '../table.ts';
 import { adopt, flush, load, remove, restore } from './changes.ts';
 import { functionKey, libraryKey, readFunction, scriptIn } from './records.ts';
 import { dump, list, offer, stats } from './reports.ts';
@@ -52,7 +59,7 @@ const INTERNAL = COMMAND.ADMIN | SLOW;
 
 // biome-ignore format: a table
 export const FUNCTION_COMMANDS = commands('scripting', SINCE.functions, [
-  [`FCALL function ${WORDS}`, -3, RUNS, COUNTED_KEYS, call(false), 'Runs a function of a library'],
+  [`FCALL function ${WORDS}`, -3, RUNS, COUNTED_KEYS, call(false), 'Runs a function of a library', LONG_ARGUMENTS],
   [`FCALL_RO function ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS, call(true),
     'Runs a function that has the flag no-writes'],
   ['FUNCTION|LOAD [REPLACE] script', -3, CHANGES | COMMAND.GROWS | SLOW, NO_KEY, load,

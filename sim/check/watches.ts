@@ -117,7 +117,8 @@ export class WatchCheck {
     const removal = isFlush ? [] : [`${wasExpired ? 'expire' : 'delete'} ${key} null null`];
     if (stored === null) return removal;
     const { value } = stored;
-    const isShown = typeof value === 'string' && value.length <= VALUE_BYTES_MAX;
+    const isShown =
+      typeof value === 'string' && value.length <= VALUE_BYTES_MAX && !stored.blockBytes;
     const text = isShown && this.scope.hasValues ? `"${value}"` : null;
     return [...(wasExpired ? removal : []), `put ${key} ${typeOf(value)} ${text}`];
   }

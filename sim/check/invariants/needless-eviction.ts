@@ -11,7 +11,7 @@
 import { dataGroupCount } from '../../../src/core/router/ring.ts';
 import { violate } from '../online/violate.ts';
 import { isEvicting, isExhausted, isInScope, shareOf } from '../reference/eviction.ts';
-import { DATABASES, type Place, quotaOf, type StoredKey } from '../reference/key-space.ts';
+import { DATABASES, type Place, quotaOfStored, type StoredKey } from '../reference/key-space.ts';
 import type { ReferenceStore } from '../reference/store.ts';
 
 /** A leader evicts this share of its limit more than the excess (ADR 0068). */
@@ -80,7 +80,7 @@ export class EvictionCheck {
     if (quotaBytes < QUOTA_BYTES_MIN) return;
     let cacheBytes = 0;
     for (const { key, stored } of keysInScope(store))
-      cacheBytes += quotaOf(key, stored.value, store.settings.featureLevel);
+      cacheBytes += quotaOfStored(key, stored, store.settings.featureLevel);
     const unset = named.maxmemory > 0 ? Number.POSITIVE_INFINITY : null;
     this.#sizes.set(index, {
       storedBytes: store.keys.logicalBytes,
@@ -107,7 +107,7 @@ export class EvictionCheck {
     let freedBytes = 0;
     for (const it of this.#evicted)
       if (it.evictor === evictor && it.index > appliedIndex) freedBytes += it.bytes;
-    const bytes = quotaOf(victim.key, stored.value, store.settings.featureLevel);
+    const bytes = quotaOfStored(victim.key, stored, store.settings.featureLevel);
     const last = this.#evicted.at(-1);
     if (last?.index === index) last.bytes += bytes;
     else this.#evicted.push({ index, evictor, bytes });

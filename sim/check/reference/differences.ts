@@ -21,14 +21,7 @@ import {
 import { OPERATION, PAGES } from '../../../src/core/types.ts';
 import { REPLIES_AT } from './command-list.ts';
 import { textIn } from './commands.ts';
-import {
-  DATABASES,
-  type Model,
-  nextDeadlineOf,
-  type Place,
-  type StoredKey,
-  typeOf,
-} from './key-space.ts';
+import { DATABASES, nextDeadlineOf, type Place, type StoredKey, typeOf } from './key-space.ts';
 import { showBoth, showText, showWords } from './show.ts';
 import type { ReferenceStore } from './store.ts';
 
@@ -64,7 +57,7 @@ export function differencesOf(
   }
   for (const [database, keys] of databases.entries()) {
     for (const [key, stored] of keys) {
-      const isCompared = withElements && typeof stored.value === 'object' && database < DATABASES;
+      const isCompared = withElements && isTyped(stored) && database < DATABASES;
       const what = !found.has(stored)
         ? `is missing, but the reference has ${showStored(stored)}`
         : isCompared
@@ -76,15 +69,18 @@ export function differencesOf(
   return differences;
 }
 
+const isTyped = ({ value, blockBytes = 0 }: StoredKey): boolean =>
+  typeof value === 'object' || blockBytes > 0;
+
 const showStored = ({ value }: StoredKey): string =>
   typeof value === 'string' ? showText(value) : `a ${typeOf(value)}`;
 
 function recordDifference(state: StoreState, record: RecordView, stored?: StoredKey) {
   if (stored === undefined) return 'exists, but not in the reference';
   const value = record.isTyped ? null : textIn(record.bytes, record.valueAt, record.valueBytes);
-  if (record.isTyped !== (typeof stored.value === 'object'))
+  if (record.isTyped !== isTyped(stored))
     return `is ${value === null ? 'a collection' : 'a string'}, but the reference has ${showStored(stored)}`;
-  if (typeof stored.value === 'string' && value !== stored.value)
+  if (typeof stored.value === 'string' && value !== null && value !== stored.value)
     return `has the value ${showBoth(value, stored.value)}`;
   if (record.revision !== stored.revision)
     return `has the revision ${record.revision}, but the reference has ${stored.revision}`;
@@ -100,25 +96,24 @@ function deadlineOf(record: RecordView, { leaseClock }: StoreState): number {
   return Math.min(record.deadline + leaseClock.lagMs, Number.MAX_SAFE_INTEGER);
 }
 
-/** Reads all of a collection that the reference has from both stores. Null: the replies are the same. */
+/** Reads all of a collection or long string that the reference has from both stores. Null: the replies are the same. */
 export function elementDifference(
   state: StoreState,
   reference: ReferenceStore,
   { database, key }: Place,
 ): string | null {
-  const model = reference.keys.databases[database]!.get(key)!.value as Model;
-  const probes = [['MEMORY', 'USAGE', key], ['PEXPIRETIME', key], ...model.probes(key)];
+  const { value } = reference.keys.databases[database]!.get(key)!;
+  const reads = typeof value === 'string' ? [['GET', key]] : value.probes(key);
+  const probes = [['MEMORY', 'USAGE', key], ['PEXPIRETIME', key], ...reads];
   const repliesTo = (commands: readonly string[][]) => {
-    const value = encodeCommandList(commands.map((words) => ({ words, database })));
-    const bytes = encodeCommand({ operation: OPERATION.READ_COMMANDS, value });
+    const list = encodeCommandList(commands.map((words) => ({ words, database })));
+    const bytes = encodeCommand({ operation: OPERATION.READ_COMMANDS, value: list });
     const batch = { bytes, used: bytes.length, count: 1, ordinals: new Uint32Array(1) };
     clearStoreOut(OUT);
     machine.step(state, { kind: 'read', batch, times: timesAt(0) }, 0 as Millis, OUT);
     const { values, valueAt, valueBytes } = OUT.reads;
     const actual = textIn(values, valueAt[0]!, valueBytes[0]!).slice(REPLIES_AT);
-    const expected = reference
-      .readCommands(textIn(value, 0, value.length))
-      .value!.slice(REPLIES_AT);
+    const expected = reference.readCommands(textIn(list, 0, list.length)).value!.slice(REPLIES_AT);
     return actual === expected
       ? null
       : `answers ${showWords(commands[0]!)} with ${showBoth(actual, expected)}`;

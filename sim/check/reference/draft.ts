@@ -19,6 +19,7 @@ import {
   type Place,
   SEARCH_RECORD,
   type StoredKey,
+  VALUE_BYTES_MAX,
   type Value,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
@@ -258,8 +259,43 @@ export class Draft {
   }
 
   put(key: string, value: Value, deadline: number, database = this.database): void {
+    const { pieceThreshold, protoMaxBulkLen } = this.#before.settings.named;
+    const isLong =
+      typeof value === 'string' && value.length > Math.min(pieceThreshold, protoMaxBulkLen);
+    let blockBytes = isLong && database < DATABASES && this.level >= SINCE.largeValues ? 4096 : 0;
+    while (blockBytes > pieceThreshold) blockBytes /= 2;
+    this.#store({ database, key }, { value, deadline, blockBytes });
+  }
+
+  #store({ database, key }: Place, stored: Omit<StoredKey, 'revision'>): void {
     this.#written.push({ database, key });
-    this.#change(database, key, { value, revision: this.revision, deadline });
+    this.#change(database, key, { ...stored, revision: this.revision });
+  }
+
+  get stringBytesMax(): number {
+    return this.level < SINCE.largeValues
+      ? VALUE_BYTES_MAX
+      : this.#before.settings.named.protoMaxBulkLen;
+  }
+
+  /** Like `rewrite`, for a change of some bytes. A string in blocks keeps them. */
+  edit(key: string, value: string): void {
+    const stored = this.find(key);
+    if (stored?.blockBytes) this.#store({ database: this.database, key }, { ...stored, value });
+    else this.rewrite(key, value);
+  }
+
+  /** Gives an existing key a new revision, and leaves its value as it is stored. */
+  touch(key: string, deadline = this.find(key)!.deadline): void {
+    this.#store({ database: this.database, key }, { ...this.find(key)!, deadline });
+  }
+
+  /** Like `touch`, but a deadline that is not in the future deletes the key. */
+  expireAt(key: string, deadline: number): true {
+    this.#written.push({ database: this.database, key });
+    if (deadline > this.time) this.touch(key, deadline);
+    else this.remove(key);
+    return true;
   }
 
   /** Writes a later state of the key's lease, if it has one. */
@@ -271,9 +307,9 @@ export class Draft {
   }
 
   /** Gives the target the source's value and deadline. */
-  copy({ value, deadline }: StoredKey, target: string, database = this.database): void {
+  copy(stored: StoredKey, target: string, database = this.database): void {
     this.remove(target, database);
-    this.put(target, value, deadline, database);
+    this.#store({ database, key: target }, stored);
   }
 
   /** Writes a value and keeps the key's deadline. */

@@ -17,7 +17,7 @@ import {
   NEVER,
   nextDeadlineOf,
   type Place,
-  quotaOf,
+  quotaOfStored,
   type StoredKey,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
@@ -115,7 +115,8 @@ export function cacheBytesOf({ keys, settings, time }: ReferenceStore, prefix: s
     for (const [key, stored] of database) {
       const { value } = stored;
       const mayStay = value instanceof Lease || value === 'leased' || nextDeadlineOf(stored) < time;
-      if (key.startsWith(prefix) && !mayStay) bytes += quotaOf(key, value, settings.featureLevel);
+      if (key.startsWith(prefix) && !mayStay)
+        bytes += quotaOfStored(key, stored, settings.featureLevel);
     }
   }
   return bytes;

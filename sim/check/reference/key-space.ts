@@ -37,7 +37,10 @@ export interface Model {
 
 export type Value = string | Model;
 
-function quotaOfModel({ bytes, cells, overhead }: Model, level: number): number {
+function quotaOfModel(
+  { bytes, cells, overhead }: Pick<Model, 'bytes' | 'cells' | 'overhead'>,
+  level: number,
+): number {
   if (level < SINCE.leanCollections) return bytes;
   return Math.min(bytes, Math.floor(((bytes - 24 * cells) * 17) / 16) + overhead);
 }
@@ -47,10 +50,31 @@ export const quotaOf = (key: string, value: Value, level: number): number =>
   (typeof value === 'string' ? value.length : quotaOfModel(value, level)) +
   KEY_OVERHEAD;
 
+/** A long string counts its blocks without the zeros at their ends, and none that has only zeros. */
+export function quotaOfStored(
+  key: string,
+  { value, blockBytes }: StoredKey,
+  level: number,
+): number {
+  if (typeof value !== 'string' || !blockBytes) return quotaOf(key, value, level);
+  const blocks = { bytes: 0, cells: 0, overhead: 8 };
+  for (let at = 0; at < value.length; at += blockBytes) {
+    let end = Math.min(value.length, at + blockBytes);
+    while (end > at && value[end - 1] === '\0') end--;
+    if (end === at) continue;
+    blocks.bytes += 4 + (end - at) + 24;
+    blocks.cells++;
+    blocks.overhead += 6;
+  }
+  return key.length + quotaOfModel(blocks, level) + KEY_OVERHEAD;
+}
+
 export const typeOf = (value: Value): string => (typeof value === 'string' ? 'string' : value.type);
 
 export interface StoredKey {
   readonly value: Value;
+  /** Only for a string that is stored in blocks: their size. */
+  readonly blockBytes?: number;
   readonly revision: number;
   /** Only `extendLeases` changes it. */
   deadline: number;
@@ -77,9 +101,10 @@ export class KeySpace {
   size = 0;
   /** It includes what search.ts has last counted for the search indexes. */
   logicalBytes = 0;
-  /** Only of the strings. witness.ts has the rest. */
+  /** Only of the strings in one piece. witness.ts has the rest. */
   readonly digest = new Sum();
   readonly collections = new Map<StoredKey, Place>();
+  readonly longStrings = new Map<StoredKey, Place>();
   hasHadCollections = false;
   /** The revision in which each key was last created, also if it is gone. It forgets nothing. */
   readonly lastCreations = Array.from({ length: TABLES }, () => new Map<string, number>());
@@ -118,15 +143,17 @@ export class KeySpace {
   }
 
   /** The audit trail counts nothing. */
-  #countedOf(database: number, key: string, value: Value): number {
-    return database === CATALOG && key.startsWith('@') ? 0 : quotaOf(key, value, this.#level);
+  #countedOf(database: number, key: string, stored: StoredKey): number {
+    return database === CATALOG && key.startsWith('@')
+      ? 0
+      : quotaOfStored(key, stored, this.#level);
   }
 
   /** What one table counts towards the quota. */
   bytesIn(database: number): number {
     let bytes = 0;
-    for (const [key, { value }] of this.#databases[database]!) {
-      bytes += this.#countedOf(database, key, value);
+    for (const [key, stored] of this.#databases[database]!) {
+      bytes += this.#countedOf(database, key, stored);
     }
     return bytes;
   }
@@ -138,8 +165,9 @@ export class KeySpace {
     if (old !== null) {
       keys.delete(key);
       this.size--;
-      this.logicalBytes -= this.#countedOf(database, key, old.value);
-      if (!this.collections.delete(old)) this.digest.subtract(this.#elements.get(old)!);
+      this.logicalBytes -= this.#countedOf(database, key, old);
+      if (!this.collections.delete(old) && !this.longStrings.delete(old))
+        this.digest.subtract(this.#elements.get(old)!);
       this.#elements.delete(old);
     }
     if (stored !== null) {
@@ -149,13 +177,13 @@ export class KeySpace {
       // An index has pages too.
       this.hasHadCollections ||=
         database === CATALOG && [INDEXES_RECORD, SEARCH_RECORD].includes(key);
-      this.logicalBytes += this.#countedOf(database, key, value);
-      if (typeof value === 'string') {
+      this.logicalBytes += this.#countedOf(database, key, stored);
+      if (typeof value === 'string' && !stored.blockBytes) {
         const element = this.#elementOf(database, key, value, stored);
         this.digest.add(element);
         this.#elements.set(stored, element);
       } else {
-        this.collections.set(stored, { database, key });
+        (stored.blockBytes ? this.longStrings : this.collections).set(stored, { database, key });
         this.hasHadCollections = true;
       }
     }

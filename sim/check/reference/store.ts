@@ -472,10 +472,13 @@ function runOnKey(draft: Draft, { operation, key, value }: TextCommand): Answer 
       return answer(STATUS.CONDITION_FAILED, stored?.revision, current);
     }
     case OPERATION.INCREMENT:
-      return rewrite(draft, key, integerSum(current ?? '0', value), (sum) => sum);
+      return rewrite(draft, key, integerSum(current ?? '0', value));
     case OPERATION.APPEND: {
       const old = current ?? '';
-      return rewrite(draft, key, overwritten(old, old.length, value), ({ length }) => `${length}`);
+      const whole = overwritten(old, old.length, value, draft.stringBytesMax);
+      if (typeof whole === 'number') return answer(whole);
+      draft.edit(key, whole);
+      return answer(STATUS.VALUE, draft.revision, `${whole.length}`);
     }
     default:
       throw new Error(`the reference store does not implement operation ${operation}`);
@@ -483,20 +486,16 @@ function runOnKey(draft: Draft, { operation, key, value }: TextCommand): Answer 
 }
 
 function put(draft: Draft, key: string, value: string): Answer {
-  if (value.length > VALUE_BYTES_MAX) return answer(STATUS.VALUE_TOO_LARGE);
+  if (value.length > Math.min(VALUE_BYTES_MAX, draft.stringBytesMax))
+    return answer(STATUS.VALUE_TOO_LARGE);
   draft.put(key, value, NEVER);
   return answer(STATUS.OK, draft.revision);
 }
 
-function rewrite(
-  draft: Draft,
-  key: string,
-  value: Calculated,
-  replyOf: (value: string) => string,
-): Answer {
+function rewrite(draft: Draft, key: string, value: Calculated): Answer {
   if (typeof value === 'number') return answer(value);
   draft.rewrite(key, value);
-  return answer(STATUS.VALUE, draft.revision, replyOf(value));
+  return answer(STATUS.VALUE, draft.revision, value);
 }
 
 /** Returns null if the value is malformed. */

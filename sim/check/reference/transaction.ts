@@ -120,7 +120,7 @@ function execute(draft: Draft, command: TextTxCommand): string {
 
 function onExisting(draft: Draft, command: TextTxCommand, stored: StoredKey): string {
   const { operation, key } = command;
-  const { value, revision, deadline } = stored;
+  const { revision, deadline } = stored;
   const text = textOf(draft, key);
   switch (operation) {
     case TX.GET:
@@ -137,10 +137,10 @@ function onExisting(draft: Draft, command: TextTxCommand, stored: StoredKey): st
       return done(draft, draft.remove(key));
     case TX.EXPIRE:
       if (!mayExpire(draft, command, deadline)) return row(STATUS.CONDITION_FAILED, revision);
-      return done(draft, draft.putUntil(key, value, deadlineOf(draft, command)));
+      return done(draft, draft.expireAt(key, deadlineOf(draft, command)));
     case TX.PERSIST:
       if (deadline === NEVER) return row(STATUS.CONDITION_FAILED, revision);
-      return done(draft, draft.putUntil(key, value, NEVER));
+      return done(draft, draft.expireAt(key, NEVER));
     default:
       return move(draft, command, stored);
   }
@@ -177,9 +177,9 @@ function add(draft: Draft, command: TextTxCommand, current: string): string {
 }
 
 function overwrite(draft: Draft, { key, value }: TextTxCommand, offset: number): string {
-  const whole = overwritten(textOf(draft, key), offset, value);
+  const whole = overwritten(textOf(draft, key), offset, value, draft.stringBytesMax);
   if (typeof whole === 'number') return row(whole, revisionOf(draft, key));
-  draft.rewrite(key, whole);
+  draft.edit(key, whole);
   return row(STATUS.VALUE, draft.revision, whole.length);
 }
 

@@ -10,7 +10,6 @@ import {
 } from '../../../src/base/long-double.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { bytesOf } from './commands.ts';
-import { VALUE_BYTES_MAX } from './key-space.ts';
 
 /** Parses a canonical decimal i64. Returns null for any other text. */
 export function integerOf(text: string): bigint | null {
@@ -38,9 +37,14 @@ export function floatSum(left: string, right: string): Calculated {
 }
 
 /** `value` with `part` written at `offset`. A gap is filled with zeros. */
-export function overwritten(value: string, offset: number, part: string): Calculated {
+export function overwritten(
+  value: string,
+  offset: number,
+  part: string,
+  bytesMax: number,
+): Calculated {
   const end = offset + part.length;
-  if (end > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
+  if (end > bytesMax) return STATUS.VALUE_TOO_LARGE;
   return value.padEnd(offset, '\0').slice(0, offset) + part + value.slice(end);
 }
 

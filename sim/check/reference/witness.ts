@@ -41,7 +41,7 @@ export interface Structure {
 export function structureOf({ tables }: StoreState, keys: KeySpace): Structure {
   const hidden = tables.filter(({ database }) => database >= PAGES);
   const digest = recordsDigest({ tables: hidden });
-  for (const { database, key } of keys.collections.values()) {
+  for (const { database, key } of [...keys.collections.values(), ...keys.longStrings.values()]) {
     const table = tables.find((each) => each.database === database);
     if (table?.locate(bytesOf(key), 0, key.length)) digest.add(table.elementOf(table.address));
   }
@@ -114,7 +114,7 @@ export class Witness {
   }
 
   #probe(reference: ReferenceStore): void {
-    for (const [stored, place] of reference.keys.collections) {
+    for (const [stored, place] of [...reference.keys.collections, ...reference.keys.longStrings]) {
       if (this.#probed.has(stored)) continue;
       this.#probed.add(stored);
       const what = elementDifference(this.#state, reference, place);

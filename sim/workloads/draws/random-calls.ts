@@ -143,7 +143,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   offset: ['0', '1', '4', '-1', '8388608000', '?'],
   showing: ['', 'LEN', 'IDX', 'IDX', 'WITHMATCHLEN', 'MINMATCHLEN index', 'MINMATCHLEN'],
   bit: ['0', '0', '1', '1', '2'],
-  'bit-offset': ['0', '1', '7', '13', '100', '-1', '4294967295', '?'],
+  'bit-offset': ['0', '1', '7', '13', '100', '-1', '4294967296', '?'],
   range: ['', 'index', 'index index', 'index index BIT', 'index index Byte', 'index index ?'],
   operation: ['AND', 'OR', 'Xor', 'NOT', 'DIFF', 'Diff1', 'ANDOR', 'ONE', '?'],
   field: ['', 'GET place', 'SET place whole', 'INCRBY place whole', 'OVERFLOW overflow'],

@@ -162,7 +162,7 @@ function drawOperands(
     case TX.SET:
       return { value, ...stream.pick([{}, time, time, { expiry: EXPIRY.KEEP }]) };
     case TX.SET_RANGE:
-      return { value, number: stream.pick([0, 1, 4, 8 * 1024 * 1024]) };
+      return { value, number: stream.pick([0, 1, 4, 512 * 1024 * 1024]) };
     case TX.EXPIRE:
       return { ...time, flags: stream.pick(EXPIRE_FLAGS) | stream.pick([0, IN_SECONDS]) };
     case TX.RENAME:

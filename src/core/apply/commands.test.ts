@@ -40,7 +40,7 @@ describe('PUT', () => {
     expect(replica.one({ ...command, value }).status).toBe(STATUS.VALUE_TOO_LARGE);
     expect(replica.one({ ...command, value: value.subarray(1) }).status).toBe(STATUS.OK);
     const more = { operation: APPEND, key: bytesOf('k'), value: bytesOf('x') };
-    expect(replica.one(more).status).toBe(STATUS.VALUE_TOO_LARGE);
+    expect(replica.one(more).value).toBe(`${VALUE_BYTES_MAX + 1}`);
   });
 });
 

@@ -17,9 +17,10 @@
 
 import { assert } from '../../base/assert.ts';
 import { getU32 } from '../../base/bytes.ts';
+import { WORK } from '../budget/budget.ts';
 import { SINCE } from '../capabilities.ts';
 import { ABSENT, type CommandView } from '../command.ts';
-import { type Span, TYPE } from '../commands/collection.ts';
+import { isString, type Span } from '../commands/collection.ts';
 import { CHANGE } from '../engine/change-lane.ts';
 import {
   dropStoredTrees,
@@ -37,11 +38,12 @@ import { HEAD_ONLY, hasPassed, NO_DEADLINE, readRecord } from '../engine/table/r
 import { logicalBytesOf } from '../engine/table/table.ts';
 import { commit, endDraft } from '../engine/transactions/commit.ts';
 import type { DraftKey } from '../engine/transactions/draft-key.ts';
-import { lengthOf } from '../engine/transactions/draft-values.ts';
+import { isLong, lengthOf, rangeOf } from '../engine/transactions/draft-values.ts';
 import { writeKey } from '../engine/transactions/key-writes.ts';
 import { PHASE, RUN } from '../engine/transactions/progress.ts';
-import { beginTransaction, holds, mayCommit } from '../engine/transactions/run.ts';
+import { beginTransaction, holds, mayCommit, updateDerived } from '../engine/transactions/run.ts';
 import type { ResultLane } from '../results.ts';
+import { stringBytesMaxOf } from '../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_ROW_BYTES } from '../transaction.ts';
 import type { TxReader } from '../transaction-reader.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
@@ -61,12 +63,20 @@ export function put(state: StoreState, bytes: Uint8Array, view: CommandView, lan
   write.valueBytes = view.valueBytes;
   write.deadline = NO_DEADLINE;
   const status = setOnTable(state, false);
-  lane.push(status, status === STATUS.OK ? write.revision : 0, NONE, 0, 0);
+  if (status === NOT_PLAIN) putBlocks(state, bytes, view, lane);
+  else lane.push(status, status === STATUS.OK ? write.revision : 0, NONE, 0, 0);
+}
+
+/** Like any PUT, it never pauses, even if it replaces a lease or a document of an index. */
+function putBlocks(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane) {
+  state.budget.exempt(() => runAsStep(state, bytes, view, lane));
+  state.budget.spent += WORK.KEY + 2 * view.valueBytes;
 }
 
 /**
  * Stores the key, the value and the deadline in `scratch.write` as a string, and returns a status. With
- * `isPlainOnly`, it returns NOT_PLAIN for a collection, an expired key, or a store that may be full.
+ * `isPlainOnly`, it returns NOT_PLAIN for a collection, an expired key, or a store that may be full. It always does so
+ * for a value that needs blocks.
  * With `appended`, the value is the key's large string followed by those bytes, and `write.value` is not read.
  */
 export function setOnTable(
@@ -85,7 +95,7 @@ export function setOnTable(
       exists = locateLive(state, write.key, write);
     }
   }
-  if (write.valueBytes > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
+  if (write.valueBytes > state.plainBytesMax) return NOT_PLAIN;
   const before = exists ? logicalBytesOf(record, table.level) : 0;
   const addedBytes = write.keyBytes + write.valueBytes + KEY_OVERHEAD_BYTES - before;
   if (addedBytes > 0 && !fitsEasily(state, addedBytes)) {
@@ -142,7 +152,7 @@ function locateLive(
   return false;
 }
 
-/** Runs a COMPARE_AND_SWAP, an INCREMENT or an APPEND. It changes one string, so it never pauses. */
+/** Runs a COMPARE_AND_SWAP, an INCREMENT, an APPEND or the PUT of a long string. It changes one string, so it never pauses. */
 export function runAsStep(
   state: StoreState,
   bytes: Uint8Array,
@@ -158,15 +168,27 @@ export function runAsStep(
   if (hasPassed(state.table.earliestDeadline(), state.logTime)) locateLive(state, bytes, view);
   beginTransaction(state, true);
   const key = draft.find(bytes, view.keyAt, view.keyBytes, draft.database);
-  if (key.type !== TYPE.STRING) lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
+  if (!isString(key.type) && view.operation !== OPERATION.PUT)
+    lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
   else {
     const isCompared = step.condition === CONDITION.EQUALS && lengthOf(key) === step.expectedBytes;
     if (isCompared) budget.spent += step.expectedBytes;
     if (holds(context, key)) writeAndCommit(state, key, lane);
+    else if (isLong(key)) pushLongString(state, STATUS.CONDITION_FAILED, key, lane);
     else lane.push(STATUS.CONDITION_FAILED, key.revision, key.value, key.valueAt, lengthOf(key));
   }
   progress.phase = PHASE.IDLE;
   endDraft(context, lane);
+}
+
+/** Pushes a result with the whole string, which the running draft has found, unless no native reply can hold that. */
+export function pushLongString(state: StoreState, status: number, key: DraftKey, lane: ResultLane) {
+  const length = lengthOf(key);
+  if (length > VALUE_BYTES_MAX) lane.push(STATUS.VALUE_TOO_LARGE, 0, NONE, 0, 0);
+  else {
+    const value = rangeOf(state.scratch.transaction.draft, key, 0, length);
+    lane.push(status, key.revision, value, 0, length);
+  }
 }
 
 /** Makes `step` stand at the step that does the same as the operation. False: its operand is malformed. */
@@ -183,7 +205,8 @@ function describeStep(step: TxReader, bytes: Uint8Array, view: CommandView): boo
     step.expectedAt = valueAt + 4;
     step.expectedBytes = headBytes - 4;
   } else {
-    step.operation = operation === OPERATION.INCREMENT ? TX.INCREMENT : TX.APPEND;
+    const edit = operation === OPERATION.INCREMENT ? TX.INCREMENT : TX.APPEND;
+    step.operation = operation === OPERATION.PUT ? TX.SET : edit;
     step.condition = CONDITION.NONE;
   }
   step.expiry = EXPIRY.NONE;
@@ -198,14 +221,17 @@ function writeAndCommit(state: StoreState, key: DraftKey, lane: ResultLane): voi
   const context = state.scratch.transaction;
   const { command: step, draft, rows, budget } = context;
   const { spent } = budget;
-  const isTooLarge = step.operation === TX.SET && step.valueBytes > VALUE_BYTES_MAX;
+  const followsDerived = state.hooks.derived !== null && !isString(key.type);
+  const isTooLarge =
+    step.operation === TX.SET &&
+    step.valueBytes > Math.min(VALUE_BYTES_MAX, stringBytesMaxOf(state.settings!));
   if (isTooLarge) rows.push(STATUS.VALUE_TOO_LARGE, 0);
   else writeKey(context, key);
-  // A native operation counts only the work of storing its record.
-  budget.spent = spent;
+  // A native operation counts only the work of storing its record, and of its blocks.
+  if (!isLong(key)) budget.spent = spent;
   draft.notifier?.endStep(step);
   if (!draft.isChanged) lane.push(rows.status, 0, NONE, 0, 0);
-  else if (mayCommit(state, RUN.DONE, lane)) {
+  else if (mayCommit(state, followsDerived ? updateDerived(state) : RUN.DONE, lane)) {
     assert(commit(state, draft), 'internal', 'the commit of one string has paused');
     draft.notifier?.commit();
     lane.push(rows.status, draft.revision, rows.bytes, TX_ROW_BYTES, rows.used - TX_ROW_BYTES);

@@ -3,7 +3,7 @@
  *
  * 1. A key that has expired in log time is absent, even before its removal. A read that meets a key
  *    whose deadline lies between log time and the read's arrival is EXPIRY_PENDING.
- * 2. GET returns VALUE with the record's revision, NOT_FOUND or WRONG_TYPE.
+ * 2. GET returns VALUE with the record's revision, NOT_FOUND, WRONG_TYPE, or VALUE_TOO_LARGE above 8 MiB.
  * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
  *    words (transactions/words.ts).
  * 4. A long read may be POSTPONED (`Postponed` in engine/roles.ts).
@@ -15,19 +15,22 @@
 import { WORK } from '../budget/budget.ts';
 import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG, type CommandView, LABEL_BYTES, readCommand, sizeAt } from '../command.ts';
+import { TYPE } from '../commands/collection.ts';
 import { hasCapability, hasLeaseClock, select } from '../engine/databases.ts';
 import type { Paused, ReadBatch, ReadTimes, StoreOut, StoreState } from '../engine/state.ts';
 import { addFirstKey } from '../engine/table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from '../engine/table/look-ahead.ts';
 import { prefetchKeys } from '../engine/table/prefetch.ts';
 import { hasPassed, readRecord } from '../engine/table/record.ts';
+import { endDraft } from '../engine/transactions/commit.ts';
 import { endBatch } from '../engine/transactions/context.ts';
 import { PHASE } from '../engine/transactions/progress.ts';
-import { runTransaction } from '../engine/transactions/run.ts';
+import { beginTransaction, runTransaction } from '../engine/transactions/run.ts';
 import { resumeTransaction } from '../engine/transactions/words.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { interrupt } from './interruptions.ts';
+import { pushLongString } from './native-writes.ts';
 import { runRequest } from './shortcuts/entrance.ts';
 import { releaseKey } from './shortcuts/held-key.ts';
 import { mgetWords, tryMget } from './shortcuts/mget.ts';
@@ -266,9 +269,25 @@ function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): vo
   if (readIfLive(state, isLocated)) {
     const isDue = hasPassed(state.leaseClock.deadlineOf(record), transaction.sentAt);
     if (isDue) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
-    else if (record.isTyped) lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
+    else if (record.isTyped) pushTyped(state, lane);
     else lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);
   } else {
     lane.push(STATUS.NOT_FOUND, 0, NONE, 0, 0);
   }
+}
+
+/** Answers the GET of the typed record in `scratch.record`. Only a draft can read blocks. */
+function pushTyped(state: StoreState, lane: ResultLane): void {
+  const { record, transaction } = state.scratch;
+  const { draft, progress } = transaction;
+  if (record.bytes[record.valueAt] !== TYPE.LONG_STRING) {
+    lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
+    return;
+  }
+  const name = record.bytes.slice(record.keyAt, record.keyAt + record.keyBytes);
+  releaseKey(state);
+  beginTransaction(state, false);
+  pushLongString(state, STATUS.VALUE, draft.find(name, 0, name.length, draft.database), lane);
+  progress.phase = PHASE.IDLE;
+  endDraft(transaction, lane);
 }

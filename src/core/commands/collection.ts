@@ -162,7 +162,7 @@ export interface Cells {
   removeRange(from: number, to: number): void;
 }
 
-/** The first byte of a typed record's value. A string has none, and counts as 0. Features add higher codes. */
+/** The first byte of a typed record's value. A string has none, and counts as 0. Features add the other codes. */
 export const TYPE = {
   STRING: 0,
   HASH: 1,
@@ -171,7 +171,15 @@ export const TYPE = {
   ZSET: 4,
   STREAM: 5,
   LEASE: 6,
+  /** A string in blocks (cells/blocks.ts). Clients cannot tell it from any other string. */
+  LONG_STRING: 9,
 } as const;
+
+export const isString = (type: number): boolean =>
+  type === TYPE.STRING || type === TYPE.LONG_STRING;
+
+/** The type that clients see. */
+export const shownType = (type: number): number => (type === TYPE.LONG_STRING ? TYPE.STRING : type);
 
 export interface CollectionType {
   readonly code: number;

@@ -7,6 +7,7 @@
 
 import type { RequestMeter } from '../budget/meter.ts';
 import type { Arguments } from './arguments.ts';
+import type { StringPart } from './cells/blocks.ts';
 import type { Collection, CollectionType, Span } from './collection.ts';
 import type { KeyEvent } from './events.ts';
 import type { WholeGroup } from './whole-group.ts';
@@ -14,7 +15,7 @@ import type { WholeGroup } from './whole-group.ts';
 /** It stays current while the request runs. */
 export interface StringKey {
   readonly exists: boolean;
-  /** A TYPE. */
+  /** A TYPE. A string has one of two, which `isString` accepts. */
   readonly type: number;
   /** 0 if it is missing. */
   readonly revision: number;
@@ -87,10 +88,20 @@ export interface KeySpace extends RequestMeter {
   readonly revision: number;
   /** 0 for a missing key. */
   length(key: StringKey): number;
-  /** The value, which the caller must not change. It is empty for a missing key. */
+  /** The longest string that a client may write, and the longest that is written in one piece. */
+  readonly stringBytesMax: number;
+  readonly plainBytesMax: number;
+  /** The setting `request-memory`. */
+  readonly memoryBytesMax: number;
+  /** The value, which the caller must not change. It is empty for a missing key, and if a long one makes the request too large. */
   bytes(key: StringKey): Uint8Array;
   /** Like `bytes`, but only those in [from, to). It costs nothing for the others. */
   range(key: StringKey, from: number, to: number): Uint8Array;
+  /**
+   * The next bytes that are stored within [from, to), which the value has. Those before them are zeros. Null: all
+   * are. A value in one piece is one part. The bytes are valid until the next call, or the next pause.
+   */
+  partAt(key: StringKey, from: number, to: number): StringPart | null;
   /** One byte that the value has. */
   byteAt(key: StringKey, offset: number): number;
   /** Starts a change that keeps the expiry. Pads the value with zeros to at least `length` bytes. */
@@ -99,6 +110,11 @@ export interface KeySpace extends RequestMeter {
   write(key: StringKey, offset: number, bytes: Uint8Array): void;
   /** Sets the value and removes the expiry. `value` must not change afterwards. */
   replace(key: StringKey, value: Uint8Array): void;
+  /** A long string of zeros without a key, for `writeBlocks` and `adopt`. */
+  freshBlocks(length: number): Collection;
+  writeBlocks(string: Collection, offset: number, bytes: Uint8Array): void;
+  /** As `replace`, for a long string in blocks. It is fresh, or its key goes. */
+  adopt(key: StringKey, string: Collection): void;
   /** Memory with any contents, for a new value. It lasts until the request ends. */
   allocate(length: number): Uint8Array;
   /** As `replace`, for a string or a missing key, but it keeps the expiry. */
@@ -120,4 +136,29 @@ export interface KeySpace extends RequestMeter {
   skipRest(): void;
   /** Sends word 2 to the channel in word 1. Like a change, it gives the request a revision. */
   publish(args: Arguments, isShard: boolean): void;
+}
+
+/** The bytes [from, to) that GETRANGE returns. As in Redis 7, an end before the start of the value counts as its first byte. */
+export function byteRange(length: number, first: number, last: number) {
+  const from = Math.max(0, first < 0 ? length + first : first);
+  const to = Math.min(length, Math.max(0, last < 0 ? length + last : last) + 1);
+  return { from, to: last < first && first < 0 ? from : Math.max(from, to) };
+}
+
+/** New blocks cannot leave memory before their request ends. They may fill this share of `request-memory`. */
+const BLOCKS_SHARE = 3 / 4;
+
+/** Whether one request can write these blocks. */
+export const fitsMemory = ({ bytes }: Collection, memoryBytesMax: number): boolean =>
+  bytes <= BLOCKS_SHARE * memoryBytesMax;
+
+export const tooManyBlocksText = (memoryBytesMax: number): string =>
+  `ERR the result exceeds ${Math.floor(BLOCKS_SHARE * memoryBytesMax)} bytes without its blocks of zeros, ` +
+  'which is 3/4 of request-memory. Write it in parts with SETRANGE';
+
+/** The error of a command that needs a string of this length in one piece. Null: the string is short enough. */
+export function tooLongText(length: number, memoryBytesMax: number): string | null {
+  const bytesMax = Math.floor(memoryBytesMax / 4);
+  if (length <= bytesMax) return null;
+  return `ERR this command takes a string of at most ${bytesMax} bytes, which is 1/4 of request-memory. Read it with GET or GETRANGE`;
 }

@@ -12,7 +12,7 @@
 import type { Job } from '../budget/job.ts';
 import type { Arguments } from './arguments.ts';
 import type { Audit } from './audit.ts';
-import { type Collection, type Span, spanOf } from './collection.ts';
+import { type Collection, isString, type Span, spanOf, TYPE } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
 import { ANY_WORD, type MayBeLong } from './long-words.ts';
@@ -154,6 +154,8 @@ export interface Translation {
   collectionAt?(word: number): Collection | null;
   /** Only in apply: what DIGEST returns for the string that a word names. */
   digestAt?(word: number): string | null;
+  /** Only in apply: the setting `request-memory`. */
+  readonly memoryBytesMax?: number;
   /** Only in apply: the group's feature level. */
   readonly level?: number;
   /** Only in apply: the TYPE of the keys that a SCAN step returns. Null: any. */
@@ -162,9 +164,9 @@ export interface Translation {
   random(): number;
 }
 
-/** Whether word 1 names a collection. Steps that follow a refused one would still run. */
+/** Whether word 1 names a value that is no string. Steps that follow a refused one would still run. */
 export const holdsCollection = (call: Translation): boolean =>
-  (call.collectionAt?.(1) ?? null) !== null;
+  !isString(call.collectionAt?.(1)?.type.code ?? TYPE.STRING);
 
 /**
  * A command that feature level 3 has: it adds steps to `call.payload`, and returns the reply that
@@ -226,6 +228,8 @@ const DEFAULT_TRAITS = {
   native: null as Native | null,
   /** Which of its words may be longer than 8 MiB. Null: none. The default follows from the row's group. Replicated. */
   mayBeLong: null as MayBeLong | null,
+  /** For a read with steps: writes its reply piece by piece, if they meet values that are too long for their rows. */
+  inPieces: null as Run | null,
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
   events: null as Events | null,
   /**

@@ -43,10 +43,19 @@ export const LEASE: CollectionType = {
   staysEmpty: true,
 };
 
+/** cells/blocks.ts has the cells. */
+export const LONG_STRING: CollectionType = {
+  code: TYPE.LONG_STRING,
+  name: 'string',
+  orders: [BYTES],
+  metaBytes: 8,
+  staysEmpty: true,
+};
+
 const BY_CODE: (CollectionType | null)[] = [null, HASH, LIST, SET, ZSET, STREAM, LEASE];
 
 /**
- * The shape of each type, by its code. It is null for a string, and for a code that this build lacks.
+ * The shape of each type, by its code. It is null for a string in one piece, and for a code that this build lacks.
  * It is complete only once all modules have loaded, so derive no constant from it.
  */
 export const COLLECTION_TYPES: readonly (CollectionType | null)[] = BY_CODE;
@@ -61,6 +70,8 @@ export function addCollectionType(type: CollectionType): void {
   while (BY_CODE.length < type.code) BY_CODE.push(null);
   BY_CODE[type.code] = type;
 }
+
+addCollectionType(LONG_STRING);
 
 /** Returns what TYPE replies for a key of the type with this code. */
 export const nameOfType = (code: number): string => COLLECTION_TYPES[code]?.name ?? 'string';

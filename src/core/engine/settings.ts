@@ -3,7 +3,7 @@
 import { SINCE } from '../capabilities.ts';
 import { CELL_PART_BYTES_MAX } from '../commands/collection.ts';
 import { valueBytesMaxOf } from '../settings.ts';
-import type { Settings } from '../types.ts';
+import { type Settings, VALUE_BYTES_MAX } from '../types.ts';
 import { workBytesMaxOf } from './quota/request-memory.ts';
 import { bucketsMaxOf } from './removals.ts';
 import type { StoreState } from './state.ts';
@@ -18,7 +18,10 @@ export function setSettings(state: StoreState, settings: Settings): void {
   state.targetBytes = settings.quotaBytes;
   state.workBytesMax = workBytesMaxOf(settings, 0);
   state.valueBytesMax = valueBytesMaxOf(settings);
-  const hasRuns = settings.featureLevel >= SINCE.largeValues;
-  state.pages.blobBytesMax = hasRuns ? settings.named.pieceThreshold : CELL_PART_BYTES_MAX;
+  const hasPieces = settings.featureLevel >= SINCE.largeValues;
+  state.pages.blobBytesMax = hasPieces ? settings.named.pieceThreshold : CELL_PART_BYTES_MAX;
+  state.plainBytesMax = hasPieces
+    ? Math.min(settings.named.pieceThreshold, settings.named.protoMaxBulkLen)
+    : VALUE_BYTES_MAX;
   state.hooks.settingsSet?.(state, before);
 }

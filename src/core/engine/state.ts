@@ -15,7 +15,7 @@ import type { Command } from '../commands/row.ts';
 import type { Lineage } from '../lineage.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import { TX_WORK_BYTES_MAX } from '../transaction.ts';
-import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
+import { type Configuration, type Settings, type SnapshotMeta, VALUE_BYTES_MAX } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
 import type { ValueId } from './cold/value-id.ts';
 import { Pages } from './collections/page-table.ts';
@@ -187,6 +187,8 @@ export interface StoreState {
   workBytesMax: number;
   /** The limit on a value that is no string. It follows from the settings. */
   valueBytesMax: number;
+  /** The longest string that is written in one piece. It follows from the settings too. */
+  plainBytesMax: number;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   /** Snapshots begun so far. */
@@ -357,6 +359,7 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     isNearlyFull: false,
     workBytesMax: TX_WORK_BYTES_MAX,
     valueBytesMax: 0,
+    plainBytesMax: VALUE_BYTES_MAX,
     catalogChanges: 0,
     snapshotCount: 0,
     snapshotAbandoned: false,

@@ -11,7 +11,7 @@
  */
 
 import { STORED_TYPE_NAMES } from '../../core/apply/data-types.ts';
-import { TYPE } from '../../core/commands/collection.ts';
+import { shownType, TYPE } from '../../core/commands/collection.ts';
 import {
   endOfHash,
   HAS_FIELD_DEADLINES,
@@ -96,7 +96,7 @@ export class Tally {
   add(record: RecordView, featureLevel: number, memoryBytes: number): void {
     const bytes = logicalBytesOf(record, featureLevel);
     const weight = this.#by === 'bytes' ? bytes : memoryBytes;
-    const type = record.isTyped ? record.bytes[record.valueAt]! : TYPE.STRING;
+    const type = record.isTyped ? shownType(record.bytes[record.valueAt]!) : TYPE.STRING;
     const isLasting = lasts(record);
     this.#bytes += weight;
     const counter = this.#counterOf(record, weight);

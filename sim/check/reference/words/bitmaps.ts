@@ -6,8 +6,6 @@ import { NEVER } from '../key-space.ts';
 import { integerOf } from '../values.ts';
 import { fail, integer, type Reply, type Rows, type Run, SYNTAX, upper, valueAt } from './row.ts';
 
-const BITS_MAX = 8 * 8 * 1024 * 1024;
-
 const bitsAt = (draft: Draft, key: string): string =>
   [...(valueAt(draft, key) ?? '')]
     .map((it) => it.charCodeAt(0).toString(2).padStart(8, '0'))
@@ -23,8 +21,9 @@ function offsetIn(word: string, unit = 1): number {
     : fail('bit offset is not an integer or out of range');
 }
 
-function padded(bits: string, length: number): string {
-  if (length > BITS_MAX) fail('string exceeds maximum allowed size (proto-max-bulk-len)');
+function padded(draft: Draft, bits: string, length: number): string {
+  if (length > 8 * draft.stringBytesMax)
+    fail('string exceeds maximum allowed size (proto-max-bulk-len)');
   return bits.padEnd(8 * Math.ceil(length / 8), '0');
 }
 
@@ -35,8 +34,8 @@ const setbit: Run = (draft, key, place, bit) => {
   const offset = offsetIn(place);
   if (bit !== '0' && bit !== '1') fail('bit is not an integer or out of range');
   const before = bitsAt(draft, key);
-  const after = spliced(padded(before, offset + 1), offset, bit);
-  if (after !== before) draft.rewrite(key, packed(after));
+  const after = spliced(padded(draft, before, offset + 1), offset, bit);
+  if (after !== before) draft.edit(key, packed(after));
   return before[offset] === '1';
 };
 
@@ -148,7 +147,7 @@ const bitfield =
     const ends = fields.filter(({ action }) => action !== 'GET').map((it) => it.offset + it.width);
     if (ends.length > 0 && !mayWrite) fail('BITFIELD_RO only supports the GET subcommand');
     const before = bitsAt(draft, key);
-    let bits = padded(before, Math.max(0, ...ends));
+    let bits = padded(draft, before, Math.max(0, ...ends));
     let isChanged = bits !== before;
     const replies = fields.map(({ action, overflow, width, low, offset, operand }): Reply => {
       const high = low + 2n ** BigInt(width) - 1n;
@@ -164,7 +163,7 @@ const bitfield =
       isChanged ||= next !== old;
       return action === 'SET' ? old : next;
     });
-    if (isChanged) draft.rewrite(key, packed(bits));
+    if (isChanged) draft.edit(key, packed(bits));
     return replies;
   };
 

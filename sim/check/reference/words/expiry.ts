@@ -52,7 +52,7 @@ const expire =
     const before = draft.remaining(stored.deadline, isInSeconds);
     const after = draft.remaining(deadline, isInSeconds);
     if ((options.has('GT') && after <= before) || (options.has('LT') && after >= before)) return 0;
-    return draft.putUntil(key, stored.value, deadline);
+    return draft.expireAt(key, deadline);
   };
 
 const time =
@@ -66,7 +66,7 @@ const time =
 
 export function persist(draft: Draft, key: string): boolean {
   const stored = draft.find(key);
-  return stored !== null && stored.deadline !== NEVER && draft.putUntil(key, stored.value, NEVER);
+  return stored !== null && stored.deadline !== NEVER && draft.expireAt(key, NEVER);
 }
 
 export const EXPIRY_ROWS: Rows = {

@@ -2,7 +2,7 @@
 
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
-import { DATABASES, type Place, quotaOf, typeOf } from '../key-space.ts';
+import { DATABASES, type Place, quotaOfStored, typeOf } from '../key-space.ts';
 import { noteFlush } from '../trail.ts';
 import { integerOf } from '../values.ts';
 import { databaseIn, fail, integer, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
@@ -106,7 +106,7 @@ const usage: Run = (draft, key, ...rest) => {
   if (rest.length !== (upper(rest[0]) === 'SAMPLES' ? 2 : 0)) fail(SYNTAX);
   if (rest.length > 0) integer(rest[1]!);
   const stored = draft.find(key);
-  return stored && quotaOf(key, stored.value, draft.level);
+  return stored && quotaOfStored(key, stored, draft.level);
 };
 
 const type: Run = (draft, key) => {

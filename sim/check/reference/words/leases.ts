@@ -93,7 +93,7 @@ function attach(draft: Draft, key: string, token: string, numkeys: string, ...na
   for (const name of names) {
     attached.set(name, draft.revision);
     const stored = draft.find(name);
-    if (stored !== null) draft.rewrite(name, stored.value);
+    if (stored !== null) draft.touch(name);
   }
   draft.continueLease(key, lease.with({ attached }), draft.find(key)!.deadline);
 }

@@ -97,7 +97,7 @@ const getex: Run = (draft, key, ...rest) => {
   if (value === null || !expiry) return value;
   const time = { command: 'getex', unit: expiry.name, word: expiry.operand };
   if (expiry.name === 'PERSIST') persist(draft, key);
-  else draft.putUntil(key, value, deadlineIn(draft, time));
+  else draft.expireAt(key, deadlineIn(draft, time));
   return value;
 };
 
@@ -160,6 +160,13 @@ function rewrite(draft: Draft, key: string, value: Calculated): string {
   return value;
 }
 
+function overwrite(draft: Draft, key: string, offset: number, part: string): number {
+  const value = overwritten(valueAt(draft, key) ?? '', offset, part, draft.stringBytesMax);
+  if (typeof value === 'number') fail(FAILURES.get(value)!);
+  draft.edit(key, value);
+  return value.length;
+}
+
 const incrby: Run = (draft, key, by) => {
   integer(by);
   return BigInt(rewrite(draft, key, integerSum(valueAt(draft, key) ?? '0', by)));
@@ -178,14 +185,14 @@ const incrbyfloat: Run = (draft, key, by) => {
 
 const append: Run = (draft, key, part) => {
   const value = valueAt(draft, key) ?? '';
-  return rewrite(draft, key, overwritten(value, value.length, part)).length;
+  return overwrite(draft, key, value.length, part);
 };
 
 const setrange: Run = (draft, key, offset, part) => {
   if (integer(offset) < 0n) fail('offset is out of range');
   const value = valueAt(draft, key) ?? '';
   if (part === '') return value.length;
-  return rewrite(draft, key, overwritten(value, Number(offset), part)).length;
+  return overwrite(draft, key, Number(offset), part);
 };
 
 const getrange: Run = (draft, key, ...ends) => {

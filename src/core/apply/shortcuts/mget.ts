@@ -8,6 +8,7 @@ import { putU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
+import { TYPE } from '../../commands/collection.ts';
 import { mayBeMget } from '../../commands/frequent.ts';
 import { LIST_HEAD_BYTES } from '../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
@@ -55,7 +56,8 @@ export function tryMget(state: StoreState, bytes: Uint8Array, first: number, lan
       out.null();
       continue;
     }
-    if (isLarge(record.valueBytes)) {
+    const isLong = record.isTyped && record.bytes[record.valueAt] === TYPE.LONG_STRING;
+    if (isLong || isLarge(record.valueBytes)) {
       arena.rewind();
       return false;
     }

@@ -6,10 +6,13 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../commands/arguments.ts';
+import { blockBytesOf, growBlocks, type StringPart } from '../../commands/cells/blocks.ts';
 import {
   type Collection,
   type CollectionType,
+  isString,
   type Span,
+  shownType,
   TYPE,
 } from '../../commands/collection.ts';
 import { digestOf } from '../../commands/digest.ts';
@@ -18,8 +21,10 @@ import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import type { Run, Translation } from '../../commands/row.ts';
 import { Steps } from '../../commands/steps.ts';
+import { LONG_STRING } from '../../commands/value-types.ts';
 import type { WholeGroup } from '../../commands/whole-group.ts';
 import { RespWriter } from '../../commands/writer.ts';
+import { stringBytesMaxOf } from '../../settings.ts';
 import { TX_RESULT_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
@@ -30,7 +35,18 @@ import type { Draft } from './draft.ts';
 import { DraftGroup } from './draft-group.ts';
 import type { DraftKey } from './draft-key.ts';
 import { DraftMessages } from './draft-messages.ts';
-import { beginEdit, copyValue, lengthOf, rangeOf, writeAt } from './draft-values.ts';
+import {
+  beginEdit,
+  copyValue,
+  isLong,
+  lengthOf,
+  partOf,
+  rangeOf,
+  setBlocks,
+  setString,
+  writeAt,
+  writeToBlocks,
+} from './draft-values.ts';
 import { spareBytes } from './margin.ts';
 import type { ReadKeys } from './read-keys.ts';
 
@@ -181,8 +197,8 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   get isTooLarge(): boolean {
-    const isLong = this.#reply.mark - this.#replyFrom > TX_RESULT_BYTES_MAX;
-    return isLong || this.#draft.workBytes > this.#draft.workBytesMax;
+    const isLongReply = this.#reply.mark - this.#replyFrom > TX_RESULT_BYTES_MAX;
+    return isLongReply || this.#draft.workBytes > this.#draft.workBytesMax;
   }
 
   get isDue(): boolean {
@@ -249,7 +265,7 @@ export class StoreCall implements Translation, KeySpace {
 
   string(args: Arguments, word: number, isHeadOnly = false): StringKey | null {
     const key = this.anyKey(args, word, isHeadOnly);
-    return key.type === TYPE.STRING ? key : null;
+    return isString(key.type) ? key : null;
   }
 
   anyKey(args: Arguments, word: number, isHeadOnly = false): DraftKey {
@@ -281,7 +297,7 @@ export class StoreCall implements Translation, KeySpace {
 
   typeOf(args: Arguments, word: number): number | null {
     const key = this.#find(args, word, HEAD_ONLY);
-    return key.exists ? key.type : null;
+    return key.exists ? shownType(key.type) : null;
   }
 
   fresh(type: CollectionType): Collection {
@@ -317,7 +333,24 @@ export class StoreCall implements Translation, KeySpace {
     return lengthOf(key as DraftKey);
   }
 
+  get stringBytesMax(): number {
+    return stringBytesMaxOf(this.state.settings!);
+  }
+
+  get plainBytesMax(): number {
+    return this.state.plainBytesMax;
+  }
+
+  get memoryBytesMax(): number {
+    return this.state.settings!.named.requestMemoryBytes;
+  }
+
   bytes(key: StringKey): Uint8Array {
+    if (isLong(key)) {
+      // The copy is garbage soon, so it counts twice.
+      this.#draft.workBytes += workOfLongValue(this.state, 2 * this.length(key));
+      if (this.#draft.workBytes > this.#draft.workBytesMax) return NONE;
+    }
     // Once, so that asking again costs nothing.
     if (key.exists && (key as DraftKey).edits !== null) copyValue(this.#draft, key as DraftKey);
     return this.range(key, 0, this.length(key));
@@ -327,7 +360,12 @@ export class StoreCall implements Translation, KeySpace {
     return rangeOf(this.#draft, key as DraftKey, from, to);
   }
 
+  partAt(key: StringKey, from: number, to: number): StringPart | null {
+    return partOf(this.#draft, key as DraftKey, from, to);
+  }
+
   byteAt(key: StringKey, offset: number): number {
+    if (isLong(key)) return this.range(key, offset, offset + 1)[0]!;
     const { edits, value, valueAt } = key as DraftKey;
     return edits === null ? value[valueAt + offset]! : edits.read(offset, offset + 1)[0]!;
   }
@@ -338,11 +376,26 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   write(key: StringKey, offset: number, bytes: Uint8Array): void {
-    writeAt(key as DraftKey, offset, bytes);
+    writeAt(this.#draft, key as DraftKey, offset, bytes);
   }
 
   replace(key: StringKey, value: Uint8Array): void {
-    this.#draft.setValue(key as DraftKey, value, 0, value.length);
+    setString(this.#draft, key as DraftKey, value, 0, value.length);
+    (key as DraftKey).deadline = NO_DEADLINE;
+  }
+
+  freshBlocks(length: number): Collection {
+    const string = this.fresh(LONG_STRING);
+    growBlocks(string, length, blockBytesOf(this.state.settings!));
+    return string;
+  }
+
+  writeBlocks(string: Collection, offset: number, bytes: Uint8Array): void {
+    writeToBlocks(this.#draft, string as OpenCollection, offset, bytes);
+  }
+
+  adopt(key: StringKey, string: Collection): void {
+    setBlocks(this.#draft, key as DraftKey, string as OpenCollection);
     (key as DraftKey).deadline = NO_DEADLINE;
   }
 
@@ -354,7 +407,7 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   update(key: StringKey, value: Uint8Array): void {
-    this.#draft.setValue(key as DraftKey, value, 0, value.length);
+    setString(this.#draft, key as DraftKey, value, 0, value.length);
   }
 
   remove(key: StringKey): void {

@@ -49,7 +49,7 @@ function write(draft: Draft, key: DraftKey, step: Step, isPlain: boolean): void 
     setWhole(draft, key, value);
   } else {
     beginEdit(draft, key, offset + bytes.length, bytes.length);
-    writeAt(key, offset, bytes);
+    writeAt(draft, key, offset, bytes);
   }
 }
 
@@ -79,7 +79,7 @@ function runStep(draft: Draft, step: Step, isPlain: boolean): Uint8Array {
     draft.setDeadline(key, kind === 'expire' ? 1 + number : Number.POSITIVE_INFINITY);
   }
   const value = whole(key).slice();
-  expect(hasValue(key, value, 0, value.length)).toBe(key.exists);
+  expect(hasValue(draft, key, value, 0, value.length)).toBe(key.exists);
   return value;
 }
 

@@ -341,6 +341,7 @@ export class Draft {
     this.#discard(key);
     collection.attach(key);
     key.collection = collection;
+    key.isInSlab = false;
     collection.touch();
     key.deadline = deadline;
   }

@@ -1,14 +1,19 @@
 /** The commands of a transaction that read one key. Each pushes one row. */
 import { asciiBytes } from '../../../base/text.ts';
-import { TYPE } from '../../commands/collection.ts';
+import { SINCE } from '../../capabilities.ts';
+import { isString } from '../../commands/collection.ts';
+import { byteRange } from '../../commands/key-space.ts';
 import { nameOfType } from '../../commands/value-types.ts';
 import { TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
-import { rangeOf } from './draft-values.ts';
+import { isLong, lengthOf, rangeOf } from './draft-values.ts';
 import type { TxRows } from './rows.ts';
+
+/** A command that can reply in pieces does so if its rows would be longer. */
+const ROWS_BYTES_MAX = 1024 * 1024;
 
 export function readKey(context: TxContext, key: DraftKey): void {
   const { command, draft, rows, now } = context;
@@ -23,11 +28,13 @@ export function readKey(context: TxContext, key: DraftKey): void {
   switch (command.operation) {
     case TX.GET:
       rows.push(STATUS.VALUE, revision);
-      if (key.edits === null) rows.append(key.value, key.valueAt, key.valueBytes);
+      if (needsPieces(context, key, lengthOf(key))) break;
+      if (isLong(key)) appendRange(context, key, 0, lengthOf(key));
+      else if (key.edits === null) rows.append(key.value, key.valueAt, key.valueBytes);
       else rows.append(key.edits.read(0, key.valueBytes), 0, key.valueBytes);
       break;
     case TX.LENGTH:
-      rows.pushNumber(revision, key.valueBytes);
+      rows.pushNumber(revision, lengthOf(key));
       break;
     case TX.GET_RANGE:
       getRange(context, key);
@@ -45,22 +52,31 @@ export function readKey(context: TxContext, key: DraftKey): void {
 
 /** If the key holds a collection, pushes WRONG_TYPE with the name of its type. */
 export function refusesCollection(rows: TxRows, { type, revision }: DraftKey): boolean {
-  if (type === TYPE.STRING) return false;
+  if (isString(type)) return false;
   const name = asciiBytes(nameOfType(type));
   rows.push(STATUS.WRONG_TYPE, revision);
   rows.append(name, 0, name.length);
   return true;
 }
 
-/** As in Redis 7, an end before the start of the value counts as its first byte. */
-function getRange({ command, rows, draft }: TxContext, key: DraftKey): void {
-  const { number: first, second: last } = command;
-  const { valueBytes } = key;
+function getRange(context: TxContext, key: DraftKey): void {
+  const { command, rows } = context;
+  const { from, to } = byteRange(lengthOf(key), command.number, command.second);
   rows.push(STATUS.VALUE, key.revision);
-  if (last < first && first < 0) return;
-  const from = Math.max(0, first < 0 ? valueBytes + first : first);
-  const through = Math.min(valueBytes - 1, Math.max(0, last < 0 ? valueBytes + last : last));
-  if (from > through) return;
-  const part = rangeOf(draft, key, from, through + 1);
+  if (from < to && !needsPieces(context, key, to - from)) appendRange(context, key, from, to);
+}
+
+function appendRange({ draft, rows }: TxContext, key: DraftKey, from: number, to: number): void {
+  if (isLong(key) && !rows.admits(to - from)) return;
+  const part = rangeOf(draft, key, from, to);
   rows.append(part, 0, part.length);
+}
+
+/** Whether the command's `inPieces` is to reply, so that its step need not read these bytes of the key. */
+function needsPieces({ call, progress, rows }: TxContext, key: DraftKey, bytes: number): boolean {
+  if (isLong(key) || rows.used + bytes > ROWS_BYTES_MAX) {
+    const isOffered = progress.command?.inPieces != null && !call.isInScript;
+    progress.isInPieces = isOffered && call.level >= SINCE.largeValues;
+  }
+  return progress.isInPieces;
 }

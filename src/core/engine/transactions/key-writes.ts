@@ -4,18 +4,29 @@ import {
   formatLongDouble,
   LONG_DOUBLE_ZERO,
   parseLongDouble,
+  TEXT_BYTES_MAX,
 } from '../../../base/long-double.ts';
 import { addI64, asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
-import { TYPE } from '../../commands/collection.ts';
+import { type Span, spanOf, TYPE } from '../../commands/collection.ts';
+import { fitsMemory } from '../../commands/key-space.ts';
+import { stringBytesMaxOf } from '../../settings.ts';
 import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
-import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
+import { STATUS } from '../../types.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
-import { beginEdit, lengthOf, writeAt } from './draft-values.ts';
+import {
+  beginEdit,
+  countAsBlocks,
+  isLong,
+  lengthOf,
+  rangeOf,
+  setString,
+  writeAt,
+} from './draft-values.ts';
 import { refusesCollection } from './key-reads.ts';
 
 /** Runs the step, whose condition has held. The COPY of a collection only starts a job in `context.listing`. */
@@ -70,7 +81,7 @@ function set(context: TxContext, key: DraftKey): void {
   const isKept = command.expiry === EXPIRY.KEEP;
   const deadline = isKept ? NO_DEADLINE : deadlineOf(context);
   if (deadline > draft.logTime) {
-    draft.setValue(key, command.valueSource, command.valueAt, command.valueBytes);
+    setString(draft, key, command.valueSource, command.valueAt, command.valueBytes);
     if (!isKept) key.deadline = deadline;
     rows.push(STATUS.OK, draft.revision);
   } else if (key.exists) {
@@ -152,20 +163,33 @@ function renameOrCopy(context: TxContext, key: DraftKey): void {
   rows.push(STATUS.OK, target.revision);
 }
 
-function* copyCollection({ draft, rows }: TxContext, key: DraftKey, target: DraftKey): Job {
+function* copyCollection({ call, draft, rows }: TxContext, key: DraftKey, target: DraftKey): Job {
   const source = draft.collections.of(key);
+  if (isLong(key) && !fitsMemory(source, call.memoryBytesMax)) {
+    rows.push(STATUS.VALUE_TOO_LARGE, key.revision);
+    return;
+  }
   const copy = draft.collections.fresh(source.type, target.database);
-  yield* copy.copy(source, () => draft.isDue);
+  let { workBytes } = draft;
+  yield* copy.copy(source, () => {
+    if (isLong(key)) countAsBlocks(draft, workBytes);
+    workBytes = draft.workBytes;
+    return draft.isDue;
+  });
   draft.setCollection(target, copy, key.deadline);
   rows.push(STATUS.OK, target.revision);
 }
 
-/** The parsers of integers and floats refuse a large value by its length, so they need not see its edits. */
+/** The parsers of integers and floats refuse a large value by its length, so they need not see its edits or its end. */
+const numberIn = ({ draft }: TxContext, key: DraftKey): Span =>
+  isLong(key)
+    ? spanOf(rangeOf(draft, key, 0, TEXT_BYTES_MAX + 1))
+    : { source: key.value, at: key.valueAt, bytes: key.valueBytes };
+
 function increment(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
   const delta = { source: command.valueSource, at: command.valueAt, bytes: command.valueBytes };
-  const current = { source: key.value, at: key.valueAt, bytes: key.valueBytes };
-  const sum = addI64(key.exists ? current : null, delta);
+  const sum = addI64(key.exists ? numberIn(context, key) : null, delta);
   if (sum === 'not-an-integer') rows.push(STATUS.NOT_AN_INTEGER, key.revision);
   else if (sum === 'out-of-range') rows.push(STATUS.OUT_OF_RANGE, key.revision);
   else setSum(context, key, sum);
@@ -178,8 +202,9 @@ function incrementFloat(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
   const { valueSource: bytes, valueAt, valueBytes } = command;
   const delta = parseLongDouble(bytes, valueAt, valueAt + valueBytes);
+  const text = numberIn(context, key);
   const current = key.exists
-    ? parseLongDouble(key.value, key.valueAt, key.valueAt + key.valueBytes)
+    ? parseLongDouble(text.source, text.at, text.at + text.bytes)
     : LONG_DOUBLE_ZERO;
   if (delta === null || current === null) {
     rows.push(STATUS.NOT_A_FLOAT, key.revision);
@@ -188,11 +213,11 @@ function incrementFloat(context: TxContext, key: DraftKey): void {
   const sum = addLongDoubles(current, delta);
   if (sum === 'infinite') rows.push(STATUS.OUT_OF_RANGE, key.revision);
   else setSum(context, key, asciiBytes(formatLongDouble(sum)));
-  context.budget.spent += FLOAT_DIGIT_WORK * (valueBytes + (key.exists ? key.valueBytes : 0));
+  context.budget.spent += FLOAT_DIGIT_WORK * (valueBytes + lengthOf(key));
 }
 
 function setSum({ draft, rows }: TxContext, key: DraftKey, text: Uint8Array): void {
-  draft.setValue(key, text, 0, text.length);
+  setString(draft, key, text, 0, text.length);
   rows.push(STATUS.VALUE, draft.revision);
   rows.append(text, 0, text.length);
 }
@@ -200,11 +225,11 @@ function setSum({ draft, rows }: TxContext, key: DraftKey, text: Uint8Array): vo
 /** Writes the command's value at `offset` of the key's value. */
 function writeRange({ command, draft, rows }: TxContext, key: DraftKey, offset: number): void {
   const { valueSource: bytes, valueAt, valueBytes } = command;
-  if (offset > VALUE_BYTES_MAX - valueBytes) {
+  if (offset > stringBytesMaxOf(draft.store.settings!) - valueBytes) {
     rows.push(STATUS.VALUE_TOO_LARGE, key.revision);
     return;
   }
   beginEdit(draft, key, offset + valueBytes, valueBytes);
-  writeAt(key, offset, bytes.subarray(valueAt, valueAt + valueBytes));
-  rows.pushNumber(draft.revision, key.valueBytes);
+  writeAt(draft, key, offset, bytes.subarray(valueAt, valueAt + valueBytes));
+  rows.pushNumber(draft.revision, lengthOf(key));
 }

@@ -16,6 +16,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { shownType } from '../../commands/collection.ts';
 import { SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../../transaction.ts';
 import type { TxReader } from '../../transaction-reader.ts';
 import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
@@ -81,7 +82,7 @@ function* writePage(context: TxContext): Job {
       bytesLeft -= keyBytes;
     } else if (rows.isTooLarge) return;
     if (!draft.isInLongScript) draft.workBytes += KEY_OVERHEAD_BYTES + keyBytes;
-    const isWanted = walk.exists && (wantedType === null || walk.type === wantedType);
+    const isWanted = walk.exists && (wantedType === null || shownType(walk.type) === wantedType);
     const isFound =
       isWanted && hasPrefix(command, walk) && glob.matches(walk.bytes, keyAt, keyAt + keyBytes);
     budget.spent += WORK.STEP * glob.takeSteps() + Math.min(command.expectedBytes, keyBytes);

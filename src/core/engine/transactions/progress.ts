@@ -48,6 +48,8 @@ export class Progress {
   replyAt = 0;
   /** Writes the reply of the command whose steps are running. */
   reply: Reply | null = null;
+  /** Those steps have met long values and left them unread, so the command's `inPieces` replies instead. */
+  isInPieces = false;
   /** Not DONE: the running command has ended its request, and this RUN says why. */
   stop: number = RUN.DONE;
   /** The command that has paused, if it has no steps, or the paused operation of a feature. */
@@ -68,6 +70,7 @@ export class Progress {
     this.isWords = isWords;
     this.mustNotGrow = false;
     this.isStrict = false;
+    this.isInPieces = false;
     this.onlyFrees = isWords;
     this.command = null;
     this.subscribers = null;

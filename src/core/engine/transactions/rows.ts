@@ -61,6 +61,13 @@ export class TxRows {
     if (this.#extend(count)) this.#copier.copy(this.bytes, at, source, from, count);
   }
 
+  /** Whether `append` can take so many bytes. If not, the rows are too large now, so nobody needs to gather them. */
+  admits(count: number): boolean {
+    const fits = this.#reserve(count);
+    if (fits) this.used -= count;
+    return fits;
+  }
+
   appendU32(value: number): void {
     const at = this.used;
     if (this.#extend(4)) this.#view.setUint32(at, value);

@@ -24,6 +24,7 @@ import { hasRevision, reportedRevision } from './absence.ts';
 import type { StoreCall } from './call.ts';
 import { commit, endDraft, judgeRoom, needsDiskSpace, readDeadlines } from './commit.ts';
 import type { TxContext } from './context.ts';
+import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
 import { hasValue } from './draft-values.ts';
 import { readKey } from './key-reads.ts';
@@ -230,7 +231,8 @@ function runOnKey(context: TxContext): boolean {
   const { bytes, keyAt, keyBytes, operation, condition } = command;
   const comparesValue = condition === CONDITION.EQUALS || condition === CONDITION.DIFFERS;
   const isHeadOnly =
-    !comparesValue && (NEEDS_NO_VALUE[operation] === 1 || operation === TX.GET_RANGE);
+    !comparesValue &&
+    (NEEDS_NO_VALUE[operation] === 1 || operation === TX.GET_RANGE || context.progress.isInPieces);
   if (draft.borrowed.bytes > 0 && !context.progress.isWords) draft.trimBorrowed();
   const key = draft.find(bytes, keyAt, keyBytes, draft.database, isHeadOnly);
   if (!holds(context, key)) {
@@ -274,9 +276,9 @@ export function holds({ command, draft }: TxContext, key: DraftKey): boolean {
     case CONDITION.PRESENT:
       return key.exists;
     case CONDITION.EQUALS:
-      return hasExpectedValue(command, key);
+      return hasExpectedValue(draft, command, key);
     case CONDITION.DIFFERS:
-      return !hasExpectedValue(command, key);
+      return !hasExpectedValue(draft, command, key);
     case CONDITION.REVISION:
       return hasRevision(draft.store, key, command.second);
     default:
@@ -284,8 +286,8 @@ export function holds({ command, draft }: TxContext, key: DraftKey): boolean {
   }
 }
 
-const hasExpectedValue = ({ bytes, expectedAt, expectedBytes }: TxReader, key: DraftKey): boolean =>
-  hasValue(key, bytes, expectedAt, expectedBytes);
+const hasExpectedValue = (draft: Draft, step: TxReader, key: DraftKey): boolean =>
+  hasValue(draft, key, step.bytes, step.expectedAt, step.expectedBytes);
 
 /** Runs a feature's operation in `progress.job` until it has pushed its result, or pauses. */
 export function continueOperation({ scratch }: StoreState): void {

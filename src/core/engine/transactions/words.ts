@@ -208,7 +208,7 @@ export function pushReplies(context: TxContext, lane: ResultLane): void {
 function runCommands(context: TxContext): number {
   const { call, rows, progress, budget } = context;
   const { out } = call;
-  for (; progress.commandsLeft > 0; progress.commandsLeft--) {
+  while (progress.commandsLeft > 0) {
     if (progress.reply === null && progress.job === null) {
       if (budget.isSpent) return RUN.PAUSED;
       progress.replyAt = out.arena.used - out.arena.start;
@@ -224,6 +224,10 @@ function runCommands(context: TxContext): number {
     if (progress.reply !== null) {
       const run = runSteps(context);
       if (run !== RUN.DONE) return run;
+      if (progress.isInPieces) {
+        replyInPieces(context);
+        continue;
+      }
       call.rows.beginRows(rows.bytes, rows.used);
       progress.reply(out, call.rows);
       progress.reply = null;
@@ -233,10 +237,18 @@ function runCommands(context: TxContext): number {
     if (progress.isStrict) {
       call.skipsRest ||= out.arena.bytes[out.arena.start + progress.replyAt] === MINUS;
     }
+    progress.commandsLeft--;
   }
   if (call.readKeys === null) return RUN.DONE;
   call.readKeys.write(out);
   return out.arena.pendingBytes > TX_RESULT_BYTES_MAX ? RUN.TOO_LARGE : RUN.DONE;
+}
+
+/** Replaces the reply of the running command's steps by a job. */
+function replyInPieces({ call, progress }: TxContext): void {
+  progress.isInPieces = false;
+  progress.reply = null;
+  progress.job = call.start(progress.command!.inPieces!, call.out);
 }
 
 /** False: the request has become too large. */

@@ -9,7 +9,7 @@ import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { TYPE } from '../../commands/collection.ts';
 import { keyEvent } from '../../commands/events.ts';
-import type { KeySpace } from '../../commands/key-space.ts';
+import { type KeySpace, tooLongText } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   BLIND,
@@ -37,6 +37,8 @@ function* dump(args: Arguments, keys: KeySpace, out: RespWriter, types: readonly
   if (type === TYPE.STRING) {
     const key = keys.string(args, 1)!;
     if (!key.exists) return out.null();
+    const refusal = tooLongText(keys.length(key), keys.memoryBytesMax);
+    if (refusal !== null) return out.error(refusal);
     value = { type: 'string', value: keys.bytes(key) };
   } else {
     const collection = keys.collection(args, 1, COLLECTION_TYPES[type]!)!;

@@ -42,7 +42,8 @@ export function belongsToQueue(table: Table, record: RecordView): boolean {
     if (keyBytes >= length && equalRanges(bytes, keyAt, prefix, 0, length)) return true;
   }
   if (record.deadline !== NO_DEADLINE && isNamedLock(record)) return true;
-  return (isTyped || mayBeCounter(record)) && hasQueueSiblings(table, nameOf(record));
+  const isCollection = isTyped && bytes[record.valueAt + TYPED.TYPE] !== TYPE.LONG_STRING;
+  return (isCollection || mayBeCounter(record)) && hasQueueSiblings(table, nameOf(record));
 }
 
 /** It looks for the bytes first, so that most keys of a cache need no string. */

@@ -7,6 +7,7 @@ import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { encodingOf } from '../../commands/cells/encodings.ts';
 import { hasFlushSyntax, readDatabase } from '../../commands/databases.ts';
+import { tooManyBlocksText } from '../../commands/key-space.ts';
 import {
   COUNT,
   either,
@@ -39,6 +40,7 @@ import {
   TWO_KEYS,
   translated,
 } from '../../commands/row.ts';
+import { LONG_STRING } from '../../commands/value-types.ts';
 import { swapDatabases } from '../../engine/transactions/swap.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../../transaction.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
@@ -96,7 +98,10 @@ const copy: Translate = (call) => {
   if (target === call.database && equalBytes(args.view(1), args.view(2))) return SAME_OBJECT;
   if (target !== call.database) call.targetDatabase = target;
   payload.add(TX.COPY, args, 1).value(args, 2).flags(flags);
-  return COUNT;
+  return (out, rows) => {
+    if (rows.next() === STATUS.VALUE_TOO_LARGE) out.error(tooManyBlocksText(call.memoryBytesMax!));
+    else out.integer(Number(rows.status === STATUS.OK));
+  };
 };
 
 /** Their step tells the audit trail, because scripts and native transactions have it too. */
@@ -135,6 +140,7 @@ const ENCODING = either((out, { source, valueAt, valueBytes }) => {
 const encoding: Translate = (call) => {
   const { args, payload } = call;
   const collection = call.collectionAt?.(2) ?? null;
+  if (collection?.type === LONG_STRING) return (out) => out.string('raw');
   if (collection !== null) return (out) => out.string(encodingOf(collection, call.level!));
   payload.add(TX.GET_RANGE, args, 2).second(EMBEDDED_BYTES_MAX);
   return ENCODING;

@@ -4,7 +4,7 @@ import { assert } from '../../../base/assert.ts';
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget/budget.ts';
-import { EMPTY, type Span, spanOf, TYPE, viewOf } from '../../commands/collection.ts';
+import { copyOf, EMPTY, type Span, spanOf, TYPE, viewOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { tableOf } from '../../engine/databases.ts';
 import type { StoreState } from '../../engine/state.ts';
@@ -18,23 +18,34 @@ import {
 import { draftOf, storeOf } from '../../engine/transactions/call.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
-import { lengthOf, readRange } from '../../engine/transactions/draft-values.ts';
+import { lengthOf, rangeOf, readRange } from '../../engine/transactions/draft-values.ts';
 import { nameOf } from '../../engine/transactions/key-walk.ts';
-import { CATALOG, KEY_OVERHEAD_BYTES } from '../../types.ts';
+import { CATALOG, KEY_OVERHEAD_BYTES, VALUE_BYTES_MAX } from '../../types.ts';
 import { type Declared, INDEXES_RECORD, readDeclared } from './declared.ts';
 import { indexesOf } from './key-indexes.ts';
 import { type Bounds, isWithin, type OrderedKey } from './ordered-keys.ts';
 
-const fromDraft = (key: DraftKey): OrderedKey => ({
+/** Null: it is too long for a page. */
+const stringOf = (draft: Draft, key: DraftKey): Span | null =>
+  lengthOf(key) > VALUE_BYTES_MAX ? null : spanOf(rangeOf(draft, key, 0, lengthOf(key)));
+
+const fromDraft = (draft: Draft, key: DraftKey): OrderedKey => ({
   name: spanOf(nameOf(key)),
   type: key.type,
   revision: key.revision,
-  value: () => spanOf(readRange(key, 0, key.valueBytes)),
+  value: () => stringOf(draft, key),
 });
 
 class StoredKey implements OrderedKey {
   name = EMPTY;
   readonly record = newRecordView();
+  readonly #draft: Draft;
+  readonly #database: number;
+
+  constructor(draft: Draft, database: number) {
+    this.#draft = draft;
+    this.#database = database;
+  }
 
   get type(): number {
     const { isTyped, bytes, valueAt } = this.record;
@@ -45,7 +56,11 @@ class StoredKey implements OrderedKey {
     return this.record.revision;
   }
 
-  value(): Span {
+  value(): Span | null {
+    if (this.record.isTyped) {
+      const { source, bytes } = copyOf(this.name);
+      return stringOf(this.#draft, this.#draft.find(source, 0, bytes, this.#database));
+    }
     if (this.record.isCold) LENDERS.get(this.record.bytes)?.borrow(this.record);
     return { source: this.record.bytes, at: this.record.valueAt, bytes: this.record.valueBytes };
   }
@@ -81,7 +96,7 @@ export class DraftOrder {
     }
     const { tree } = indexesOf(this.#state);
     const { from, to } = this.#ranks(index, bounds);
-    const stored = new StoredKey();
+    const stored = new StoredKey(this.#draft, index.database);
     if (from < to) tree.seek(isReverse ? to - 1 : from);
     for (let left = to - from; left > 0 || changes.size > 0;) {
       const name = left > 0 ? tree.nameIn(index) : null;
@@ -91,7 +106,7 @@ export class DraftOrder {
         order = sign * compareBytes(viewOf(name), nameOf(change));
       this.#spend(name?.bytes ?? 0);
       if (order < 0) yield this.#load(index, name!, stored) ? stored : null;
-      else yield changes.pop()!.exists ? fromDraft(change!) : null;
+      else yield changes.pop()!.exists ? fromDraft(this.#draft, change!) : null;
       if (order > 0 || --left === 0) continue;
       if (isReverse) tree.previous();
       else tree.next();

@@ -28,5 +28,5 @@ export interface OrderedKey {
   readonly type: number;
   readonly revision: number;
   /** Only for a string. */
-  value(): Span;
+  value(): Span | null;
 }

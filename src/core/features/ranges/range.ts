@@ -6,7 +6,7 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { TYPE } from '../../commands/collection.ts';
+import { isString } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import { nameOfType } from '../../commands/value-types.ts';
@@ -76,7 +76,7 @@ export function readRange(args: Arguments): RangeQuery | string {
 
 /** Returns the bytes that it adds to the page. */
 function writeKey(out: RespWriter, key: OrderedKey, hasValues: boolean): number {
-  const value = hasValues && key.type === TYPE.STRING ? key.value() : null;
+  const value = hasValues && isString(key.type) ? key.value() : null;
   out.array(4);
   out.span(key.name);
   if (value === null) out.null();

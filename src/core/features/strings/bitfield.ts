@@ -132,7 +132,7 @@ const bitfield =
     const key = keys.string(args, 1, true);
     if (key === null) return out.error(WRONG_TYPE_TEXT);
     const length = lengthFor(writes);
-    if (length > VALUE_BYTES_MAX) return out.error(TOO_LONG);
+    if (length > keys.stringBytesMax) return out.error(TOO_LONG);
     let isChanged = length > keys.length(key);
     if (isChanged) keys.edit(key, length);
     out.array(fields.length);

@@ -1,9 +1,17 @@
 /** The commands that treat a string as bits. Bit 0 is the most significant bit of the first byte. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { TYPE } from '../../commands/collection.ts';
 import { emits, emitsStored } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
-import type { KeySpace, StringKey } from '../../commands/key-space.ts';
+import {
+  fitsMemory,
+  type KeySpace,
+  type StringKey,
+  tooManyBlocksText,
+} from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   commands,
@@ -15,14 +23,16 @@ import {
   type Run,
   SHALLOW,
 } from '../../commands/row.ts';
-import { VALUE_BYTES_MAX } from '../../types.ts';
+import type { RespWriter } from '../../commands/writer.ts';
 import { bitAt, combine, countOnes, findBit, keepLoneBits } from './bits.ts';
 
-/** Redis' limit on an offset. A value here is shorter, but reading beyond its end is no error. */
+/** Redis' limit on an offset. `proto-max-bulk-len` may keep values shorter, but reading beyond an end is no error. */
 const OFFSET_BITS_MAX = 2 ** 32;
 const AFTER_OPERATION: KeyWords = [2, -1, 1];
 /** Finding a source of BITOP costs about as much as combining this many bytes. */
 const SOURCE_WORK_BYTES = 2048;
+/** BITOP computes a long result in slices of this size, and each source counts the second number in each slice. */
+const [SLICE_BYTES, SOURCE_VISIT_BYTES] = [64 * 1024, 8];
 
 export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 export const TOO_LONG = failureText('VALUE_TOO_LARGE');
@@ -47,7 +57,7 @@ const setbit: Run = (args, keys, out) => {
   const key = keys.string(args, 1, true);
   if (key === null) return out.error(WRONG_TYPE_TEXT);
   const at = offset >>> 3;
-  if (at >= VALUE_BYTES_MAX) return out.error(TOO_LONG);
+  if (at >= keys.stringBytesMax) return out.error(TOO_LONG);
   const before = keys.range(key, at, at + 1);
   const old = bitAt(before, offset & 7);
   if (old !== bit || before.length === 0) {
@@ -77,11 +87,20 @@ function bitRange(length: number, [first, last]: readonly [number, number], unit
   };
 }
 
-/** The bytes that hold the bits [from, to). They start at bit `from & ~7`. */
-const bytesOfBits = (keys: KeySpace, key: StringKey, from: number, to: number): Uint8Array =>
-  keys.range(key, from >>> 3, (to + 7) >>> 3);
+/** What a command counts for reading so many bytes. The blocks of a long string count their own work. */
+const workOfReading = ({ type }: StringKey, bytes: number): number =>
+  type === TYPE.STRING ? bytes : 0;
 
-const bitcount: Run = (args, keys, out) => {
+/** The next stored bytes that hold some of the bits [from, to), and the offset of their first bit. Offsets reach 2³², so no shift may divide them. */
+function nextBits(keys: KeySpace, key: StringKey, from: number, to: number) {
+  const [at, end] = [Math.floor(from / 8), Math.ceil(to / 8)];
+  const part = at < end ? keys.partAt(key, at, end) : null;
+  if (part === null) return null;
+  const start = 8 * part.offset;
+  return { bytes: part.bytes, start, end: Math.min(to, start + 8 * part.bytes.length) };
+}
+
+function* bitcount(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const key = keys.string(args, 1, true);
   if (key === null) return out.error(WRONG_TYPE_TEXT);
   if (!key.exists) return out.integer(0);
@@ -94,11 +113,20 @@ const bitcount: Run = (args, keys, out) => {
   const unit = readUnit(args, 4);
   if (unit === null) return out.error(SYNTAX_ERROR_TEXT);
   const { from, to } = bitRange(keys.length(key), [first, last], unit);
-  if (!keys.charge(Math.max(0, to - from) >>> 3)) return;
-  out.integer(countOnes(bytesOfBits(keys, key, from, to), from & 7, to - (from & ~7)));
-};
+  if (!keys.charge(workOfReading(key, Math.max(0, to - from) >>> 3))) return;
+  let ones = 0;
+  for (let at = from; ;) {
+    const bits = nextBits(keys, key, at, to);
+    if (bits === null) break;
+    ones += countOnes(bits.bytes, Math.max(0, at - bits.start), bits.end - bits.start);
+    at = bits.end;
+    if (at === to) break;
+    if (keys.isDue) yield;
+  }
+  out.integer(ones);
+}
 
-const bitpos: Run = (args, keys, out) => {
+function* bitpos(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const bit = args.integer(2);
   if (bit === null) return out.error(NOT_AN_INTEGER_TEXT);
   if (bit !== 0 && bit !== 1) return out.error('ERR The bit argument must be 1 or 0.');
@@ -114,13 +142,20 @@ const bitpos: Run = (args, keys, out) => {
   const last = hasEnd ? args.integer(4) : -1;
   if (last === null) return out.error(NOT_AN_INTEGER_TEXT);
   const { from, to } = bitRange(keys.length(key), [first, last], unit);
-  if (!keys.charge(Math.max(0, to - from) >>> 3)) return;
-  const skipped = from & ~7;
-  const found = findBit(bytesOfBits(keys, key, from, to), bit, from & 7, to - skipped);
-  if (found >= 0) return out.integer(skipped + found);
+  if (!keys.charge(workOfReading(key, Math.max(0, to - from) >>> 3))) return;
+  for (let at = from; ;) {
+    const bits = nextBits(keys, key, at, to);
+    if (bit === 0 && at < (bits?.start ?? to)) return out.integer(at);
+    if (bits === null) break;
+    const found = findBit(bits.bytes, bit, Math.max(0, at - bits.start), bits.end - bits.start);
+    if (found >= 0) return out.integer(bits.start + found);
+    at = bits.end;
+    if (at === to) break;
+    if (keys.isDue) yield;
+  }
   // Without an end, the value counts as padded with zeros.
   out.integer(bit === 0 && !hasEnd && from < to ? to : -1);
-};
+}
 
 const OPERATORS = ['AND', 'OR', 'XOR', 'NOT'] as const;
 /** These compare the first source with the union of the others. */
@@ -142,6 +177,37 @@ function operate(operator: Operator, result: Uint8Array, sources: readonly Uint8
   }
 }
 
+/** Stores a result that needs blocks. It has only one slice of each source in memory, and skips those in which all have zeros. */
+function* operateInSlices(
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  { operator, sources, length }: { operator: Operator; sources: StringKey[]; length: number },
+): Job {
+  const heldBytesOf = (source: StringKey): number =>
+    source.type === TYPE.STRING ? keys.length(source) : Math.min(keys.length(source), SLICE_BYTES);
+  if (!keys.charge(sources.reduce((sum, source) => sum + heldBytesOf(source), 0))) return;
+  const result = keys.freshBlocks(length);
+  for (let at = 0; at < length; at += SLICE_BYTES) {
+    const end = Math.min(length, at + SLICE_BYTES);
+    const hasOnes = (source: StringKey): boolean =>
+      at < keys.length(source) && keys.partAt(source, at, end) !== null;
+    keys.charge(SOURCE_VISIT_BYTES * sources.length);
+    if (operator === 'NOT' || sources.some(hasOnes)) {
+      const slice = new Uint8Array(end - at);
+      const values = sources.map((source) => keys.range(source, at, end));
+      operate(operator, slice, values);
+      keys.spend(slice.length * sources.length);
+      keys.writeBlocks(result, at, slice);
+    }
+    if (!fitsMemory(result, keys.memoryBytesMax))
+      return out.error(tooManyBlocksText(keys.memoryBytesMax));
+    if (keys.isDue) yield;
+  }
+  keys.adopt(keys.anyKey(args, 2), result);
+  out.integer(length);
+}
+
 const bitop: Run = (args, keys, out) => {
   const operation = args.oneOf(1, keys.level < SINCE.redis8 ? OPERATORS : REDIS_8_OPERATORS);
   if (operation === null) return out.error(SYNTAX_ERROR_TEXT);
@@ -160,6 +226,9 @@ const bitop: Run = (args, keys, out) => {
     sources.push(source);
   }
   const length = sources.reduce((longest, source) => Math.max(longest, keys.length(source)), 0);
+  if (length > keys.plainBytesMax) {
+    return operateInSlices(args, keys, out, { operator: operation, sources, length });
+  }
   if (!keys.charge(length * sources.length)) return;
   const result = new Uint8Array(length);
   const values = sources.map((source) => keys.bytes(source));

@@ -11,6 +11,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { TYPE } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -26,6 +27,7 @@ import {
   SHALLOW,
 } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';
+import { VALUE_BYTES_MAX } from '../../types.ts';
 import { recallEstimate, rememberEstimate } from './estimates.ts';
 import { kernelsFor } from './kernels.ts';
 import {
@@ -50,6 +52,7 @@ const SEARCHED_PER_BYTE = 16;
 function sketchOf(keys: KeySpace, key: StringKey | null): Sketch | string {
   if (key === null) return WRONG_TYPE_TEXT;
   if (!key.exists) return new Sketch(keys);
+  if (key.type === TYPE.LONG_STRING && keys.length(key) > VALUE_BYTES_MAX) return NO_SKETCH;
   const bytes = keys.bytes(key);
   return isSketch(bytes) ? new Sketch(keys, bytes) : NO_SKETCH;
 }
@@ -127,9 +130,9 @@ function* unionOf(args: Arguments, keys: KeySpace, first: Sketch) {
   return union;
 }
 
-/** Whether the estimate may come from estimates.ts. */
+/** Whether the estimate may come from estimates.ts. The CRC of a long string's record does not cover its blocks. */
 const isRemembered = (args: Arguments, keys: KeySpace, key: StringKey | null): key is StringKey =>
-  args.count === 2 && key?.exists === true && keys.isLoneRead;
+  args.count === 2 && key?.exists === true && key.type === TYPE.STRING && keys.isLoneRead;
 
 const pfcount: Run = (args, keys, out) => {
   const key = keys.string(args, 1);

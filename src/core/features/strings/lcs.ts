@@ -2,6 +2,7 @@
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import { commands, READS, type Run, SLOW, TWO_KEYS } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';
@@ -104,16 +105,19 @@ function writePlaces(out: RespWriter, matches: readonly Match[], options: Option
   }
 }
 
+/** A value that is too long for any table stays unread. */
+const bytesOf = (keys: KeySpace, key: StringKey): Uint8Array =>
+  keys.length(key) < CELLS_MAX ? keys.bytes(key) : new Uint8Array(0);
+
 const lcs: Run = (args, keys, out) => {
   const [first, second] = [keys.string(args, 1), keys.string(args, 2)];
   if (first === null || second === null) {
     return out.error('ERR The specified keys must contain string values');
   }
-  const left = keys.bytes(first);
-  const right = keys.bytes(second);
+  const [left, right] = [bytesOf(keys, first), bytesOf(keys, second)];
   const options = readOptions(args);
   if (typeof options === 'string') return out.error(options);
-  const cells = (left.length + 1) * (right.length + 1);
+  const cells = (keys.length(first) + 1) * (keys.length(second) + 1);
   if (cells > CELLS_MAX) {
     return out.error(
       'ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len',

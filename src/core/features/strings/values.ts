@@ -1,10 +1,12 @@
 /** The commands that read values, change parts of them, count, or delete by value. */
 
 import { formatI64, I64_MIN } from '../../../base/text.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
-import { spanOfText } from '../../commands/arguments.ts';
-import { spanOf } from '../../commands/collection.ts';
+import { type Arguments, spanOfText } from '../../commands/arguments.ts';
+import { isString, type Ranks, spanOf } from '../../commands/collection.ts';
 import { failureText, statusCode } from '../../commands/failures.ts';
+import { byteRange, type KeySpace, type StringKey } from '../../commands/key-space.ts';
 import {
   COUNT,
   error,
@@ -29,9 +31,11 @@ import {
   type Translate,
   translated,
 } from '../../commands/row.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+import { draftOf } from '../../engine/transactions/call.ts';
 import { CONDITION, TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
-import { BAD_DIGEST, DIGEST_OPTIONS, digestCondition } from './digests.ts';
+import { DIGEST_OPTIONS, digestCondition } from './digests.ts';
 import { CONDITIONS } from './whole-values.ts';
 
 /** A command that runs one operation on each of its words. */
@@ -83,6 +87,48 @@ const VALUES: Reply = (out, rows) => {
     else out.null();
   }
 };
+
+const PIECE_BYTES = 256 * 1024;
+
+/** Writes the bytes [from, to) of a string as a bulk string. */
+function* writeInPieces(keys: KeySpace, key: StringKey, out: RespWriter, { from, to }: Ranks): Job {
+  out.beginPieces(to - from);
+  for (let at = from; at < to;) {
+    const end = Math.min(to, at + PIECE_BYTES);
+    const { offset, bytes } = keys.partAt(key, at, end) ?? {
+      offset: end,
+      bytes: NO_OPERAND.source,
+    };
+    out.zeros(offset - at);
+    out.copy(bytes, 0, bytes.length);
+    at = offset + bytes.length;
+    if (keys.isDue) yield;
+  }
+  out.endPieces();
+}
+
+/** The steps have already counted the lookups, and a lone GET has found a string. */
+function* getInPieces(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  for (let word = 1; word < args.count; word++) {
+    const key = keys.named(args.view(word));
+    if (!key.exists || !isString(key.type)) out.null();
+    else yield* writeInPieces(keys, key, out, { from: 0, to: keys.length(key) });
+    draftOf(keys).trimBorrowed();
+  }
+}
+
+function mgetInPieces(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  out.array(args.count - 1);
+  return getInPieces(args, keys, out);
+}
+
+function getrangeInPieces(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const key = keys.named(args.view(1));
+  const range = byteRange(keys.length(key), args.integer(2)!, args.integer(3)!);
+  return writeInPieces(keys, key, out, range);
+}
+
+const READS_RANGE = { readsRange: true, inPieces: getrangeInPieces };
 
 const getdel: Translate = (call) => {
   const { args, payload } = call;
@@ -136,7 +182,7 @@ const DELEX_OPTIONS = ['IFEQ', 'IFNE'] as const;
 const deleteByDigest: Translate = (call) => {
   if (holdsCollection(call)) return WRONG_TYPE;
   const condition = digestCondition(call, 3);
-  if (condition === null) return BAD_DIGEST;
+  if (typeof condition !== 'number') return condition;
   call.payload.add(TX.DELETE, call.args, 1).condition(condition);
   return COUNT;
 };
@@ -155,13 +201,13 @@ const delex: Translate = (call) => {
 
 // biome-ignore format: a table
 export const STRING_COMMANDS = translated('string', SINCE.transactions, [
-  ['GET key', 2, READS, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value", { native: GET }],
+  ['GET key', 2, READS, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value", { native: GET, inPieces: getInPieces }],
   ['MGET key [key ...]', -2, READS, ALL_KEYS, forEachKey(TX.GET, VALUES),
-    'Returns several values at once', { split: 'by-key', merge: 'in-key-order' }],
+    'Returns several values at once', { split: 'by-key', merge: 'in-key-order', inPieces: mgetInPieces }],
   ['GETDEL key', 2, FREES, ONE_KEY, getdel, 'Returns a value and deletes its key'],
   ['STRLEN key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, NUMBER), 'Returns the length of a value'],
-  ['GETRANGE key start end', 4, READS, ONE_KEY, getrange, 'Returns a part of a value', { readsRange: true }],
-  ['SUBSTR key start end', 4, READS, ONE_KEY, getrange, 'The same as GETRANGE', { readsRange: true }],
+  ['GETRANGE key start end', 4, READS, ONE_KEY, getrange, 'Returns a part of a value', READS_RANGE],
+  ['SUBSTR key start end', 4, READS, ONE_KEY, getrange, 'The same as GETRANGE', READS_RANGE],
   ['SETRANGE key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setrange,
     'Overwrites a part of a value', { reach: (args) => (args.integer(2) ?? 0) + args.bytes[3]! }],
   ['APPEND key value', 3, GROWS | SHALLOW, ONE_KEY, asStep(APPEND), "Appends to a key's string", { native: APPEND }],

@@ -28,7 +28,7 @@ import {
 import { invalidTime, readTime, type TimeUnit, UNITS } from '../../commands/times.ts';
 import { CONDITION, EXPIRY, TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
-import { BAD_DIGEST, DIGEST_OPTIONS, digestCondition } from './digests.ts';
+import { DIGEST_OPTIONS, digestCondition } from './digests.ts';
 
 const TIMES = ['EX', 'PX', 'EXAT', 'PXAT'] as const;
 const SET_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX', 'IFEQ', 'IFNE', 'GET'] as const;
@@ -113,7 +113,7 @@ const set: Translate = (call) => {
   const readsValue = options.returnsOld || options.expectedWord > 0;
   if (readsValue && holdsCollection(call)) return WRONG_TYPE;
   const decided = options.digest === null ? null : digestCondition(call, options.expectedWord);
-  if (options.digest !== null && decided === null) return BAD_DIGEST;
+  if (typeof decided === 'function') return decided;
   if (options.returnsOld) payload.add(TX.GET, args, 1);
   payload.add(TX.SET, args, 1).value(args, 2);
   if (options.expiry !== null) payload.expiry(unit?.expiry ?? EXPIRY.KEEP, ms);

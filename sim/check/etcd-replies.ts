@@ -14,6 +14,7 @@ import { checkRequest, isSerializable, isWrite } from '../../src/core/etcd/check
 import { APPLY_ERRORS } from '../../src/core/etcd/command.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../src/core/etcd/errors.ts';
 import { KIND } from '../../src/core/etcd/requests.ts';
+import { TOO_MANY_COPIES } from '../../src/core/features/etcd/public.ts';
 import type { Message } from '../../src/core/protocol/grpc/messages.ts';
 import { decodeMessage, encodeMessage } from '../../src/core/protocol/grpc/objects.ts';
 import { STATUS } from '../../src/core/types.ts';
@@ -165,7 +166,8 @@ export class EtcdReplies {
     for (let revision = history.revision; revision >= sent.floor; revision--) {
       for (const { revision: named } of this.#rangesOf(sent, revision)) {
         if (words === ETCD_ERROR.FUTURE_REVISION.text && named > revision) return true;
-        if (words === ETCD_ERROR.COMPACTED.text && (named || revision) < compacted) return true;
+        const isCompacted = [ETCD_ERROR.COMPACTED.text, TOO_MANY_COPIES.text].includes(words);
+        if (isCompacted && (named || revision) < compacted) return true;
       }
     }
     return false;

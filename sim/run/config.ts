@@ -183,6 +183,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
       ...sizes,
       ...drawEntryMemory(streams.stream('entry-memory')),
       ...drawScriptEffects(streams.stream('script-effects')),
+      ...drawRangeParts(streams.stream('range-parts')),
       oldStateBytesMax: streams.stream('old-state').pick([0, 0, 4_000, node.oldStateBytesMax]),
       ...drawSyncInTurn(streams.stream('sync-in-turn')),
       turnWorkMax,
@@ -596,3 +597,9 @@ function restrict(config: RunConfig, faults: readonly string[]): RunConfig {
     },
   };
 }
+
+/** Most runs send even the small ranges of etcd's API in parts. */
+const drawRangeParts = (stream: Stream) => ({
+  rangePartBytes: stream.pick([1, 1, 100, NODE_DEFAULTS.rangePartBytes]),
+  rangeKeptBytesMax: stream.pick([0, NODE_DEFAULTS.rangeKeptBytesMax]),
+});

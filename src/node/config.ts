@@ -176,6 +176,10 @@ export interface NodeConfig extends RaftTuning {
   /** The memory of this node's watchers, and of its tracked keys (watch/). */
   readonly watcherBytesMax: number;
   readonly trackingBytesMax: number;
+  /** etcd's Range is sent in parts of this size, as its client reads (etcd/large-ranges.ts). */
+  readonly rangePartBytes: number;
+  /** The memory of the unsent keys of such ranges that a compaction has removed. */
+  readonly rangeKeptBytesMax: number;
   /** The memory of the records of scripts' effects that wait for their entries, over all groups. */
   readonly effectsBytesMax: number;
   /** A follower runs one in so many scripts in Lua although it has their effects, and compares. */
@@ -276,6 +280,8 @@ export const NODE_DEFAULTS = {
   historyBytesMax: 64 * MIB,
   watcherBytesMax: 64 * MIB,
   trackingBytesMax: 128 * MIB,
+  rangePartBytes: MIB,
+  rangeKeptBytesMax: 64 * MIB,
   effectsBytesMax: 16 * MIB,
   scriptSampleEvery: 64,
   limits: {

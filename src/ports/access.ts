@@ -22,7 +22,12 @@ export type CloseCause =
 
 /** A limit of memory at which a node refuses a request, and keeps the connection. */
 export type ClientLimit =
-  'etcd-snapshots' | 'etcd-streams' | 'etcd-watchers' | 'etcd-waiting-calls' | 'watches';
+  | 'etcd-range-copies'
+  | 'etcd-snapshots'
+  | 'etcd-streams'
+  | 'etcd-watchers'
+  | 'etcd-waiting-calls'
+  | 'watches';
 
 export interface ClosedClient {
   readonly cause: CloseCause;

@@ -134,6 +134,7 @@ const CLUSTER = {
   'assumption-probed': 'A waiter that had blocked without a probe sent one after all.',
   'held-element-taken': 'A consumer got an element from a key whose pops are redelivered.',
   'etcd-written': "A write of etcd's API was acknowledged.",
+  'etcd-range-in-parts': "A Range of etcd's API was sent in parts.",
   'etcd-progress': "Watchers of etcd's API were told their progress on request.",
   'etcd-watch-compacted': "A compaction ended a watcher of etcd's API.",
   'change-watched': 'A watcher got a change.',

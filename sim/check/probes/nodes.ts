@@ -63,6 +63,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     seen.evicted = connections.evicted;
     probes.sometimes('reader-evicted', true);
   }
+  probes.sometimes('etcd-range-in-parts', (state.etcd?.reads.largeRanges ?? 0) > 0);
   observeReads(state, seen, probes);
   observeScripts(state, seen, probes);
   if (state.space.memory.spill !== 'off') observeValues(state, probes);

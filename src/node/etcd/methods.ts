@@ -3,6 +3,7 @@ import { KIND } from '../../core/etcd/requests.ts';
 import type { MethodName } from '../../core/protocol/grpc/methods.ts';
 import { alarm, authStatus, memberList, responseOf, status } from './cluster.ts';
 import { KeepAlive } from './keep-alive.ts';
+import { answerRange } from './large-ranges.ts';
 import { RECIPES } from './locks.ts';
 import { AUTH_STARTS } from './operators/auth.ts';
 import { hashKeys } from './operators/hash.ts';
@@ -30,7 +31,10 @@ const recipe =
 type WithUser = Exclude<MethodName, 'Authenticate' | `Health${string}`>;
 
 export const STARTS: Readonly<Record<WithUser, Start>> = {
-  Range: request(KIND.RANGE),
+  Range: (node, caller, message) =>
+    submit(node, caller, { kind: KIND.RANGE, message }, (outcome) =>
+      answerRange(node, caller, outcome),
+    ),
   RangeStream: streamRange,
   Put: request(KIND.PUT),
   DeleteRange: request(KIND.DELETE_RANGE),

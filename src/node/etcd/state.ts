@@ -22,7 +22,7 @@
 import type { User } from '../../core/access/users.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { EtcdError } from '../../core/etcd/errors.ts';
-import { type EtcdSpace, etcdOf } from '../../core/features/etcd/public.ts';
+import { type EtcdSpace, etcdOf, type RangeRest } from '../../core/features/etcd/public.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import type { Group } from '../group.ts';
 import type { WaitingCall } from './admission.ts';
@@ -87,6 +87,8 @@ export interface Response {
   readonly revision: number;
   /** The encoded fields after the header. Their bytes never change. */
   readonly parts: readonly Uint8Array[];
+  /** The further keys of a large Range. Only the method Range gets them, and it must release them. */
+  readonly rest?: RangeRest | null;
 }
 
 export type Outcome = Response | EtcdError;

@@ -117,7 +117,8 @@ export function etcdDeadline({ etcd, now, config, phase, connections }: EtcdView
   if (etcd === null || phase === 'stopped' || phase === 'failed') return Number.POSITIVE_INFINITY;
   const { writes, reads, waiting, streams } = etcd;
   if (etcd.hasWork) return now;
-  const { dueAt } = connections.out.deadlines;
+  // A paused store runs no reads, so their time may have passed.
+  const dueAt = Math.min(connections.out.deadlines.dueAt, Math.max(now + 1, reads.retryAt));
   if (waiting.size > 0) return Math.min(dueAt, writes.retryAt, Math.max(now + 1, etcd.reviewAt));
   const isWaiting = writes.bytes + reads.rounds.length + streams.size + etcd.leaderMoves.size > 0;
   return isWaiting ? Math.min(dueAt, writes.retryAt, now + config.heartbeatMs) : dueAt;

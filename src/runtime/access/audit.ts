@@ -57,6 +57,8 @@ const SPREAD = 'close unused watches, or spread them over more nodes';
 const LIMIT_TEXTS: Readonly<Record<ClientLimit, string>> = {
   'etcd-streams': `the streams of etcd's API are at their limit of memory; ${SPREAD}`,
   'etcd-watchers': `the watchers of etcd's API are at their limit of memory; ${SPREAD}`,
+  'etcd-range-copies':
+    "a compaction has removed more unsent keys of etcd's ranges than this node can keep; read faster or in pages",
   'etcd-snapshots': "this node already sends three of etcd's snapshots; wait, or use another node",
   'etcd-waiting-calls': "too many calls of etcd's API wait for this node; check it with kv status",
   watches: `the watches of this connection or node are at their limit of memory; ${SPREAD}`,

@@ -129,7 +129,12 @@ class Trial {
 
   #begin(drawn: EtcdRequest, request: Request): void {
     const { state } = this.#pausing;
-    const read = new EtcdRead(state, request, { stampNow: state.logTime, isStream: false });
+    const read = new EtcdRead(state, request, {
+      stampNow: state.logTime,
+      isStream: false,
+      bytesMax: 2 ** 30,
+      firstPartBytes: null,
+    });
     const open = { ...drawn, read, starts: new Set<number>() };
     if (drawn.kind <= KIND.TXN) this.#reads.push(open);
     else this.#step(open, Number.POSITIVE_INFINITY);

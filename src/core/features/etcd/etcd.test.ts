@@ -21,6 +21,7 @@ import { ETCD_ERROR } from '../../etcd/errors.ts';
 import { ProtoReader } from '../../etcd/protobuf.ts';
 import { KIND, parseRequest } from '../../etcd/requests.ts';
 import { type Call, call, encode, put, range, remove, txn } from '../../etcd/testing/calls.ts';
+import { decodeMessage } from '../../protocol/grpc/objects.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { hasHistoryWork } from './compaction.ts';
 import { EtcdRead } from './read.ts';
@@ -56,8 +57,18 @@ function settle(replica: Replica): void {
   while (hasHistoryWork(etcdSpace(replica.state))) replica.run([]);
 }
 
-const begin = ({ state }: Replica, { kind, fields }: Call, isStream = false): EtcdRead =>
-  new EtcdRead(state, parseRequest(kind, encode(fields))!, { stampNow: 0, isStream });
+const begin = (
+  { state }: Replica,
+  { kind, fields }: Call,
+  isStream = false,
+  firstPartBytes: number | null = null,
+): EtcdRead =>
+  new EtcdRead(state, parseRequest(kind, encode(fields))!, {
+    stampNow: 0,
+    isStream,
+    bytesMax: 2 ** 30,
+    firstPartBytes,
+  });
 
 /** One step within this much work. Returns whether it was the last. */
 function slice({ state: { budget } }: Replica, read: EtcdRead, work: number): boolean {
@@ -161,6 +172,48 @@ test('a compaction restarts a read of the present, and ends a stream that has be
   for (const read of reads) expect(read.step()).toBe(true);
   expect([reads[0]!.revision, keysIn(reads[0]!.takeParts())]).toEqual([502, 501]);
   expect(reads[1]!.error).toBe(ETCD_ERROR.COMPACTED);
+});
+
+test('the rest of a large range is that of its revision, whatever is written and compacted', () => {
+  let copied = 0;
+  for (let seed = 1; seed <= 24; seed++) {
+    let random = seed;
+    const below = (bound: number): number => {
+      random = (random * 48_271) % 0x7fff_ffff;
+      return random % bound;
+    };
+    const replica = formed();
+    const space = etcdSpace(replica.state);
+    const change = (): Call =>
+      below(4) === 0 ? remove(`k${below(40)}`) : put(`k${below(40)}`, 'v'.repeat(below(200)));
+    write(replica, ...Array.from({ length: 120 }, change));
+    const [LIMIT, KEYS_ONLY, MOD_MIN] = [3, 8, 10];
+    const request = range(
+      ...ALL,
+      [LIMIT, 20 * below(2)],
+      [REVISION, 60 * below(2)],
+      [KEYS_ONLY, below(2)],
+      [MOD_MIN, 20 * below(2)],
+    );
+    const [whole, first] = [begin(replica, request), begin(replica, request, false, 1)];
+    expect([whole.step(), first.step()]).toEqual([true, true]);
+    const rest = first.takeRest({ rangePartBytes: 1 + below(300), rangeKeptBytesMax: 1e6 })!;
+    const parts = first.takeParts();
+    for (let isDone = false; !isDone; parts.push(...rest.takeParts())) {
+      write(replica, ...Array.from({ length: 1 + below(8) }, change));
+      if (below(6) === 0) compact(replica);
+      copied += space.keptRangeBytes;
+      replica.state.budget.limit = replica.state.budget.spent + 2_000 * below(3);
+      isDone = rest.step();
+      replica.state.budget.limit = Number.POSITIVE_INFINITY;
+    }
+    const [sent, expected] = [parts, whole.takeParts()].map((it) =>
+      decodeMessage('RangeResponse', concatBytes(it)),
+    );
+    expect(sent).toEqual(expected);
+    expect([rest.error, rest.bytesLeft, space.keptRangeBytes]).toEqual([null, 0, 0]);
+  }
+  expect(copied).toBeGreaterThan(0);
 });
 
 test('a stream has parts of about 1 MiB, and a write with too long a response takes effect', () => {

@@ -27,7 +27,7 @@ const STARTS_MAX = 8;
 const ENDED_TTL_SECONDS = 1;
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 /** The memory of a kept version without its KeyValue. */
-const KEPT_OVERHEAD_BYTES = 256;
+export const KEPT_OVERHEAD_BYTES = 256;
 
 export const OVERTAKEN: EtcdError = {
   code: GRPC.ABORTED,
@@ -113,8 +113,7 @@ export class FrozenKeys {
   }
 
   release(): void {
-    const { frozen } = this.#space;
-    if (frozen.includes(this)) frozen.splice(frozen.indexOf(this), 1);
+    this.#space.thaw(this);
   }
 }
 

@@ -21,6 +21,7 @@ export { copyChanges, pageOf, stampOf } from './copy.ts';
 export { FrozenKeys } from './frozen.ts';
 export { GRANT_BYTES, leasesOf } from './leases.ts';
 export { mirrorChanges, stampsOf } from './mirror.ts';
+export { RangeRest, TOO_MANY_COPIES } from './range-rest.ts';
 export { EtcdRead } from './read.ts';
 export { LEASE_ID_BYTES } from './records.ts';
 export { addRestored, addRestoredLease, beginRestore, NO_ROOM } from './restore.ts';

@@ -9,7 +9,7 @@ import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
 import { countKeys, isDue, type Run, walkKeys } from './walk.ts';
 
-const RESPONSE = { KEY_VALUES: 2, MORE: 3, COUNT: 4 } as const;
+export const RESPONSE = { KEY_VALUES: 2, MORE: 3, COUNT: 4 } as const;
 /** About the memory of a Candidate. Those of one range may take as much as its reply. */
 export const CANDIDATE_BYTES = 64;
 

@@ -4,6 +4,7 @@
  * 1. A read's first step fixes the revision. So its data and its header come from one state.
  * 2. If a compaction passes the revision being read, the read starts again. A revision that it
  *    names is then refused. A stream that has given parts cannot start again.
+ * 3. A Range in the order of keys may collect only its first part, and measure the rest (range-rest.ts).
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -11,8 +12,15 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
-import { KIND, type Operation, type Request } from '../../etcd/requests.ts';
+import {
+  isInKeyOrder,
+  KIND,
+  type Operation,
+  type Range,
+  type Request,
+} from '../../etcd/requests.ts';
 import { describeLease, listLeases } from './leases.ts';
+import { RangeRest, type RestLimits } from './range-rest.ts';
 import { READ_REPLY_BYTES_MAX, Reply } from './reply.ts';
 import { etcdSpace } from './share.ts';
 import type { EtcdSpace } from './space.ts';
@@ -27,6 +35,10 @@ export interface ReadOptions {
   readonly stampNow: number;
   /** Whether the read is a RangeStream, whose parts are taken after each step. */
   readonly isStream: boolean;
+  /** The largest response that the read may collect. */
+  readonly bytesMax: number;
+  /** The size of the first part in rule 3. Null: the read must collect its whole response. */
+  readonly firstPartBytes: number | null;
 }
 
 export class EtcdRead {
@@ -39,6 +51,10 @@ export class EtcdRead {
   #run: Run | null = null;
   #job: Job<EtcdError | null> | null = null;
   #startsLeft = STARTS_MAX;
+  /** The bytes that the read had collected after its last step. */
+  heldBytes = 0;
+  /** The largest response that it may collect. */
+  readonly bytesMax: number;
   /** The space's counter at the start. An importer changes it with the keys (copy.ts). */
   #restoredKeys = 0;
 
@@ -47,6 +63,8 @@ export class EtcdRead {
     this.#space = etcdSpace(state);
     this.#request = request;
     this.#options = options;
+    const isRange = request.kind === KIND.RANGE;
+    this.bytesMax = isRange ? options.bytesMax : Math.min(options.bytesMax, READ_REPLY_BYTES_MAX);
   }
 
   /**
@@ -66,6 +84,7 @@ export class EtcdRead {
     reply.writer.clear();
     const { done, value } = this.#job!.next();
     reply.closePart();
+    this.heldBytes = reply.bytes;
     if (reply.isOver) return this.#end(ETCD_ERROR.REPLY_TOO_LARGE);
     return done === true && this.#end(value);
   }
@@ -77,6 +96,15 @@ export class EtcdRead {
     return parts;
   }
 
+  /** Returns the reader of rule 3, or null if the response is whole. Call it right after the last step. */
+  takeRest(limits: RestLimits): RangeRest | null {
+    const unsent = this.error === null ? this.#run!.reply.unsent : null;
+    if (unsent === null) return null;
+    const range = this.#request as Range;
+    const revision = range.revision > 0 ? range.revision : this.revision;
+    return new RangeRest(this.#space, { ...range, revision }, unsent, limits);
+  }
+
   /** A replica that rebuilds its state may also fall behind a read. */
   #isOvertaken({ space, oldest, present }: Run): boolean {
     if (this.#request.kind > KIND.TXN) return false;
@@ -86,11 +114,14 @@ export class EtcdRead {
 
   #start(): void {
     const space = this.#space;
-    const { isStream } = this.#options;
+    const { isStream, firstPartBytes } = this.#options;
     const present = space.revision;
-    const reply = new Reply(space, READ_REPLY_BYTES_MAX);
-    const pauseBytes = isStream ? STREAM_PART_BYTES : READ_REPLY_BYTES_MAX + 1;
     const request = this.#request;
+    const { bytesMax } = this;
+    const isMeasured =
+      firstPartBytes !== null && request.kind === KIND.RANGE && isInKeyOrder(request);
+    const reply = new Reply(space, bytesMax, isMeasured ? firstPartBytes : bytesMax + 1);
+    const pauseBytes = isStream ? STREAM_PART_BYTES : bytesMax + 1;
     const run = { space, reply, pauseBytes, present, oldest: present };
     this.#run = run;
     this.#job =

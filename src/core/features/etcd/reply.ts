@@ -6,7 +6,7 @@
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { clearList } from '../../../base/lists.ts';
-import type { ProtoWriter } from '../../etcd/protobuf.ts';
+import { type ProtoWriter, varintBytes } from '../../etcd/protobuf.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
 
@@ -15,6 +15,7 @@ export const READ_REPLY_BYTES_MAX = 256 * 1024 * 1024 - 1024;
 /** Every replica builds the reply of a write, and a leader may forward it. */
 export const WRITE_REPLY_BYTES_MAX = 8 * 1024 * 1024;
 
+const TAG_BYTES = 1;
 const LENGTH_BYTES = 4;
 const PART_BYTES = 256 * 1024;
 /** Parts below this size share their memory. */
@@ -22,17 +23,30 @@ const SHARED_BYTES_MAX = 16 * 1024;
 const HEADER = 1;
 const HEADER_REVISION = 3;
 
+/** The versions that a reply has measured instead of collecting them. */
+export interface Unsent {
+  readonly firstKey: Uint8Array;
+  /** The address of the last version. */
+  lastRevision: number;
+  lastPosition: number;
+  bytes: number;
+}
+
 export class Reply {
   readonly writer: ProtoWriter;
   readonly bytesMax: number;
   /** Whether the reply has exceeded `bytesMax`, and holds nothing of use. */
   isOver = false;
   parts: Uint8Array[] = [];
+  /** From this size on, versions are only measured. */
+  readonly #collectedBytesMax: number;
+  unsent: Unsent | null = null;
   /** The bytes in `parts`. */
   #closedBytes = 0;
   readonly #space: EtcdSpace;
 
-  constructor(space: EtcdSpace, bytesMax: number) {
+  constructor(space: EtcdSpace, bytesMax: number, collectedBytesMax = bytesMax + 1) {
+    this.#collectedBytesMax = collectedBytesMax;
     this.#space = space;
     this.writer = space.replyWriter.clear();
     this.bytesMax = bytesMax;
@@ -44,8 +58,25 @@ export class Reply {
 
   addVersion(field: number, version: Version, isBare = false): void {
     if (this.isOver) return;
-    version.write(this.writer, field, isBare);
-    this.check();
+    if (this.bytes >= this.#collectedBytesMax && this.bytes <= this.bytesMax)
+      this.#measure(version, isBare);
+    else {
+      version.write(this.writer, field, isBare);
+      this.check();
+    }
+  }
+
+  #measure(version: Version, isBare: boolean): void {
+    const bytes = (isBare ? version.bareEnd : version.end) - version.at;
+    this.unsent ??= {
+      firstKey: new Uint8Array(version.key()),
+      lastRevision: 0,
+      lastPosition: 0,
+      bytes: 0,
+    };
+    this.unsent.lastRevision = version.revision;
+    this.unsent.lastPosition = version.position;
+    this.unsent.bytes += TAG_BYTES + varintBytes(bytes) + bytes;
   }
 
   /** Enforces the limit, and closes a full part. Call it after adding an element of a list to `writer`. */

@@ -16,7 +16,6 @@ import type { Budget } from '../../budget/budget.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { logicalBytes } from '../../engine/totals.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
-import type { FrozenKeys } from './frozen.ts';
 import { Cell, LIST, Names } from './names.ts';
 import { Records } from './records.ts';
 import type { EtcdShare } from './share.ts';
@@ -25,6 +24,11 @@ import { Version } from './version.ts';
 const COUNTERS_BYTES = 64;
 /** With less room than this, hardly any Put fits. */
 export const FULL_BYTES = 1024;
+
+export interface FrozenReader {
+  /** The store is about to free this version, which `endedAt` has replaced or deleted. */
+  keep(version: Version, endedAt: number): void;
+}
 
 export class EtcdSpace {
   revision = 1;
@@ -52,7 +56,9 @@ export class EtcdSpace {
   addedVersions = 0;
   #isChanged = false;
   /** This node's readers that copy what they need before it is swept. They change no state. */
-  readonly frozen: FrozenKeys[] = [];
+  readonly frozen: FrozenReader[] = [];
+  /** The memory of the copies that large ranges keep (range-rest.ts). */
+  keptRangeBytes = 0;
   /** In an importer's replica, this collects the leases that have begun, ended or got another TTL. */
   changedLeases: Set<bigint> | null = null;
 
@@ -124,6 +130,11 @@ export class EtcdSpace {
     if (this.isUsed) return;
     this.names.create();
     this.state.pages.commit();
+  }
+
+  thaw(reader: FrozenReader): void {
+    const at = this.frozen.indexOf(reader);
+    if (at >= 0) this.frozen.splice(at, 1);
   }
 
   /** Ends a request. */

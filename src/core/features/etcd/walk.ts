@@ -3,6 +3,7 @@
  *
  * Whenever a function here yields, entries may be applied. So across a yield it keeps only copied
  * keys and addresses. Those stay valid until a compaction passes the revision, which read.ts checks.
+ * A walk that goes on after that skips the keys whose versions are swept (range-rest.ts).
  */
 import { assert } from '../../../base/assert.ts';
 import type { Job } from '../../budget/job.ts';
@@ -75,7 +76,8 @@ function* goBack(run: Run, revision: number): Job<boolean> {
     if (!isDue(run)) continue;
     const { revision: reached, position } = version;
     yield;
-    version.load(reached, position);
+    // If a compaction has swept this version, it has swept the earlier ones too.
+    if (!version.load(reached, position)) return false;
   }
   return false;
 }

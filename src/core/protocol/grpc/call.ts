@@ -38,6 +38,8 @@ export interface Call {
   /** False once it was ended or cancelled. */
   readonly isOpen: boolean;
   readonly isWritable: boolean;
+  /** Whether a message can be sent before all its bytes are known. The gateway translates whole ones. */
+  readonly sendsPieces: boolean;
   /** For the node's own use. It starts as null. */
   owner: unknown;
   /** For the node's metrics: when the node got the call's first event. It starts as NaN. */
@@ -46,8 +48,11 @@ export interface Call {
   countsAs: RequestKind | null;
   /** Sends one protobuf message. The bytes are copied. */
   send(bytes: Uint8Array, from?: number, to?: number): void;
-  /** Sends the parts as one message. They are kept without a copy, so they must never change. */
-  sendParts(parts: readonly Uint8Array[]): void;
+  /**
+   * Sends the parts as one message. They are kept without a copy, so they must never change.
+   * With `sendsPieces`, the message may have `laterBytes` more, which the next calls of this method send.
+   */
+  sendParts(parts: readonly Uint8Array[], laterBytes?: number): void;
   /** Ends the call after the messages that were sent. */
   end(status: CallStatus): void;
 }

@@ -44,6 +44,7 @@ export class Exchange implements Call {
   readonly token: string;
   readonly needsLeader: boolean;
   readonly deadline: number;
+  readonly sendsPieces = false;
   owner: unknown = null;
   sinceMicros = Number.NaN;
   countsAs: Call['countsAs'] = null;

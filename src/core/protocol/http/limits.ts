@@ -43,5 +43,7 @@ export const bodyBytesMaxOf = ({ messageBytesMax }: MessageLimit): number =>
 export const BODY_BYTES_MAX = 12 * MIB;
 /** Objects, fields and elements in one body. */
 export const JSON_ITEMS_MAX = 32 * KIB;
+/** gRPC gives a message's length in 32 bits. */
+export const GRPC_REPLY_BYTES_MAX = 2 ** 32 - 1;
 /** Of one protobuf message that the gateway translates. */
 export const GATEWAY_REPLY_BYTES_MAX = 64 * MIB;

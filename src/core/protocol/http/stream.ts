@@ -55,6 +55,8 @@ export class Stream implements Call, Http2Stream {
   /** An event has named the call. */
   #isKnown = false;
   #work = 0;
+  /** The bytes that the last message still lacks. */
+  #laterBytes = 0;
   /** What it holds while it waits for its only request. The node cannot know of it yet. */
   #headBytes = 0;
 
@@ -75,6 +77,10 @@ export class Stream implements Call, Http2Stream {
 
   get connection(): number {
     return this.#streams.http.connection;
+  }
+
+  get sendsPieces(): boolean {
+    return true;
   }
 
   get login(): Login {
@@ -173,22 +179,29 @@ export class Stream implements Call, Http2Stream {
     this.#enqueue(copy);
   }
 
-  sendParts(parts: readonly Uint8Array[]): void {
+  sendParts(parts: readonly Uint8Array[], laterBytes = 0): void {
     if (!this.isOpen) return;
+    const { http } = this.#streams;
     let size = 0;
     for (const part of parts) size += part.length;
-    if (this.#beginDirect(size)) {
-      for (const part of parts) putBytes(this.#streams.http.output, part);
+    if (this.#laterBytes > 0) {
+      this.#laterBytes -= size;
+      http.out.callBytesSent += size;
+      http.markReady();
+    } else if (this.#beginDirect(size, laterBytes)) {
+      for (const part of parts) putBytes(http.output, part);
       return;
+    } else {
+      const prefix = new Uint8Array(PREFIX_BYTES);
+      putPrefix(prefix, 0, size + laterBytes);
+      this.#laterBytes = laterBytes;
+      this.#enqueue(prefix);
     }
-    const prefix = new Uint8Array(PREFIX_BYTES);
-    putPrefix(prefix, 0, size);
-    this.#enqueue(prefix);
     for (const part of parts) this.#enqueue(part);
   }
 
   /** True: all but the message itself is in the output. */
-  #beginDirect(messageBytes: number): boolean {
+  #beginDirect(messageBytes: number, laterBytes = 0): boolean {
     const streams = this.#streams;
     const { output, directBytesMax } = streams.http;
     const size = PREFIX_BYTES + messageBytes;
@@ -197,7 +210,7 @@ export class Stream implements Call, Http2Stream {
     const room = Math.min(PAYLOAD_BYTES_MAX, directBytesMax - output.pendingBytes);
     if (this.queuedBytes > 0 || size > Math.min(room, streams.window, this.window)) return false;
     // Streams that wait for the connection's window get it first.
-    if (streams.hasOutput) return false;
+    if (streams.hasOutput || laterBytes > 0) return false;
     this.#beginData(size);
     const at = output.reserve(PREFIX_BYTES);
     putPrefix(output.bytes, at, messageBytes);

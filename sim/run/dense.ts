@@ -169,6 +169,8 @@ function drawNode(stream: Stream, wide: NodeKnobs, { workloads, trouble }: Plan)
     redeliverMs: wide.redeliverMs,
     scriptSampleEvery: wide.scriptSampleEvery,
     effectsBytesMax: wide.effectsBytesMax,
+    rangePartBytes: wide.rangePartBytes,
+    rangeKeptBytesMax: wide.rangeKeptBytesMax,
     calmFlushesMin: wide.calmFlushesMin,
     reclaimRecords: wide.reclaimRecords,
     limits: { ...NODE_DEFAULTS.limits, connectionsMax: wide.limits.connectionsMax },

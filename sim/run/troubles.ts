@@ -154,7 +154,7 @@ export const TROUBLES: readonly Trouble[] = [
         ...NODE_DEFAULTS.limits,
         connectionsMax: 64,
         unsentBytesMax: 2_000,
-        unsentTotalBytesMax: 100_000,
+        unsentTotalBytesMax: 50_000,
         slowReaderMs: 200,
       },
     },

@@ -1,14 +1,19 @@
 /** Values at their limit, in a store with the smallest `request-memory`. A script makes them, because an entry has 16 MiB. */
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS as scripts } from '../../../sim/world/scripts.ts';
+import { complete } from '../budget/job.ts';
+import { UNMETERED } from '../budget/meter.ts';
 import { FEATURE_LEVEL_MAX } from '../capabilities.ts';
 import { TICKET_KEY_BYTES } from '../command.ts';
 import { latin1 } from '../commands/arguments.ts';
 import { RESULT_HEAD_BYTES } from '../commands/result-reader.ts';
+import { RespWriter } from '../commands/writer.ts';
 import { hasGarbage } from '../engine/collections/garbage.ts';
 import { logicalBytes } from '../engine/totals.ts';
 import { heldElements } from '../features/redelivery/public.ts';
 import { USUAL_NAMED } from '../named-settings.ts';
+import { replyWithPayload } from '../rdb/payload.ts';
+import { writeBody } from '../rdb/writer.ts';
 import { STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
 import { Replica } from './testing/fixture.ts';
@@ -105,6 +110,37 @@ test('search indexes pass by a long value, refuse to index one, and let its key 
   expect(answer(replica, 'FT.SEARCH json3 @t:{a} NOCONTENT')).toContain('$1\r\nj\r\n');
   for (const key of ['j', 'h', 'd1']) expect(answer(replica, `DEL ${key}`)).toBe(':1\r\n');
   checkWholeStore(replica.state);
+});
+
+test('DUMP and RESTORE carry a long value of each kind', () => {
+  const replica = holding('0123456789abcdef', '"', '"');
+  const dumping = "return redis.call('HSET', 'dumps', 'k', redis.call('DUMP', 'k'))";
+  const copied =
+    "return redis.pcall('RESTORE', 'copy', 0, redis.call('HGET', 'dumps', 'k'), 'REPLACE')";
+  const shorter = "v = v:sub(1, -9999) .. '\"'";
+  for (const [write, read] of [
+    ["'HSET', 'k', 'f', v", "redis.call('HGET', 'copy', 'f')"],
+    ["'RPUSH', 'k', 'a', v", "redis.call('LINDEX', 'copy', 1)"],
+    ["'XADD', 'k', '*', 'f', v", "redis.call('XRANGE', 'copy', '-', '+')[1][2][2]"],
+    ["'JSON.SET', 'k', '$', v", "redis.call('JSON.GET', 'copy')"],
+    ["'SET', 'k', v", "redis.call('GET', 'copy')"],
+  ]) {
+    answer(replica, 'DEL k', withValue(`${shorter} redis.call(${write})`));
+    answer(replica, ['EVAL', dumping, '0']);
+    expect(answer(replica, ['EVAL', copied, '0']), write).toBe('+OK\r\n');
+    expect(answer(replica, withValue(`return ${read}:sub(1, -2) == v:sub(1, -9999)`))).toBe(
+      ':1\r\n',
+    );
+  }
+});
+
+test('RESTORE refuses a long member', () => {
+  const out = new RespWriter();
+  const value = { type: 'set', count: 1, items: [new Uint8Array(9 * MIB)] } as const;
+  complete(replyWithPayload(out, UNMETERED, (output) => writeBody(output, value)));
+  const bulk = latin1(out.arena.take());
+  const words = ['RESTORE', 'k', '0', bulk.slice(bulk.indexOf('\n') + 1, -2)];
+  expect(answer(holding(), words)).toContain('(8 MiB in a name or member)');
 });
 
 test('a popped element at the limit is held, and returns whole', () => {

@@ -8,7 +8,7 @@
  */
 
 import type { Job } from '../../budget/job.ts';
-import { type Meter, meterOf } from '../../budget/meter.ts';
+import type { Meter } from '../../budget/meter.ts';
 import { orRefusal, refusalIn } from '../../budget/refusal.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
@@ -25,18 +25,16 @@ import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../rdb/
 import { readerOf, type ValueReader } from '../../rdb/values.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { ChunkedType, DataType, WholeType } from '../data-type.ts';
-import { entryBytesOf } from '../streams/public.ts';
+import { ENTRY_SLACK_BYTES, entryBytesOf } from '../streams/public.ts';
 import { type FilledType, Filling } from './filling.ts';
+import { meterFor } from './meter.ts';
 
 const BAD_FORMAT = 'ERR Bad data format';
-const TOO_LARGE =
-  'the value exceeds 32 MiB, a million elements, or 8 MiB in one of them. Write it in parts';
-const BYTES_MAX = 32 * 1024 * 1024;
+const MIB = 1024 * 1024;
+const BYTES_MAX = 32 * MIB;
 /** The name, the key and the id. */
 const XADD_WORDS = 3;
 const PARTS_MAX = 1_000_000;
-/** A block of a stream may hold an entry of the largest size beside others. */
-const CONTAINER_BYTES_MAX = 2 * CELL_PART_BYTES_MAX;
 const FREQUENCY_MAX = 255;
 
 /** IDLETIME and FREQ are for eviction, which does not exist here. They are only checked. */
@@ -91,6 +89,7 @@ interface Source {
   readonly meter: Meter;
   readonly level: number;
   readonly types: readonly DataType[];
+  readonly size: Size;
 }
 
 /** Returns a string's value, a fresh collection, or the text of an error. */
@@ -99,16 +98,16 @@ function* decode(
   keys: KeySpace,
   types: readonly DataType[],
 ): Job<Uint8Array | Collection | string> {
-  const meter = meterOf(keys);
+  const meter = meterFor(bytes.length, keys);
   const payload = yield* openPayload(bytes, meter);
   if (payload === null) return WRONG_FRAME_TEXT;
-  const source = { payload, meter, level: keys.level, types };
+  const size = new Size(keys);
+  const source = { payload, meter, level: keys.level, types, size };
   const reader = yield* orRefusal(openValue(inputOf(payload, meter, 0), source));
   if (reader === null || typeof reader === 'string') return BAD_FORMAT;
   const name = reader.type;
-  const size = new Size();
   const damage = yield* refusalIn(read(source, size.add));
-  if (damage !== null) return damage === TOO_LARGE ? `${BAD_FORMAT}: ${TOO_LARGE}` : BAD_FORMAT;
+  if (damage !== null) return damage === size.refusal ? `${BAD_FORMAT}: ${damage}` : BAD_FORMAT;
   if (size.last === null) return BAD_FORMAT;
   const type = types.find(({ shape }) => shape.name === name);
   if (name === 'string' || type?.form === 'whole') {
@@ -154,10 +153,12 @@ function chunkFilling(type: ChunkedType, keys: KeySpace) {
 }
 
 function* read(source: Source, sink: Sink): Job {
-  const input = inputOf(source.payload, source.meter, CONTAINER_BYTES_MAX);
+  // A block of a stream may hold an entry of the largest size beside others.
+  const input = inputOf(source.payload, source.meter, 2 * source.size.entryBytesMax);
   input.isBeforeRedis8 = source.level < SINCE.redis8;
   const reader = (yield* openValue(input, source))!;
-  if (reader.type === 'string') input.stringBytesMax = VALUE_BYTES_MAX;
+  if (reader.type === 'string') input.stringBytesMax = source.size.valueBytesMax;
+  source.size.hasMembers = reader.type === 'set';
   yield* reader.read(input, sink);
   expect(yield* input.isAtEnd(), 'bytes follow the value');
 }
@@ -165,33 +166,53 @@ function* read(source: Source, sink: Sink): Job {
 class Size {
   /** Null: the value is empty, which only a stream may be. A stream has its counters. */
   last: Part | null = null;
+  /** Its elements are members, which are never long. */
+  hasMembers = false;
+  readonly valueBytesMax: number;
+  readonly entryBytesMax: number;
+  readonly refusal: string;
+  readonly #bytesMax: number;
   #parts = 0;
   #bytes = 0;
   /** The name of a stream's latest group. */
   #groupBytes = 0;
 
+  constructor({ valueBytesMax }: KeySpace) {
+    const isLong = valueBytesMax > VALUE_BYTES_MAX;
+    this.valueBytesMax = isLong ? valueBytesMax : VALUE_BYTES_MAX;
+    this.entryBytesMax = isLong ? valueBytesMax + ENTRY_SLACK_BYTES : CELL_PART_BYTES_MAX;
+    this.#bytesMax = Math.max(BYTES_MAX, 2 * valueBytesMax);
+    const [all, each] = [this.#bytesMax, this.valueBytesMax].map((it) => Math.floor(it / MIB));
+    const members = isLong ? ' (8 MiB in a name or member)' : '';
+    this.refusal = `the value exceeds ${all} MiB, a million elements, or ${each} MiB in one of them${members}. Write it in parts`;
+  }
+
   readonly add: Sink = (part) => {
     this.last = part;
     this.#bytes += byteLengthOf(part);
     if (part.kind === 'group') this.#groupBytes = part.name.length;
-    const fits = fitsCommand(part, this.#groupBytes);
-    expect(++this.#parts <= PARTS_MAX && this.#bytes <= BYTES_MAX && fits, TOO_LARGE);
+    const fits = this.#fitsCommand(part);
+    expect(++this.#parts <= PARTS_MAX && this.#bytes <= this.#bytesMax && fits, this.refusal);
     expect(!('id' in part) || part.id > 0n, 'an entry has the id 0-0');
   };
-}
 
-const fitsWord = ({ length }: Uint8Array): boolean => length <= VALUE_BYTES_MAX;
-
-function fitsCommand(part: Part, groupBytes: number): boolean {
-  if (part.kind === 'entry') {
-    const { words } = part;
-    const hasRoom = XADD_WORDS + words.length <= COMMAND_WORDS_MAX;
-    return hasRoom && entryBytesOf(words) <= CELL_PART_BYTES_MAX && words.every(fitsWord);
+  #fitsCommand(part: Part): boolean {
+    const { valueBytesMax } = this;
+    if (part.kind === 'entry') {
+      const { words } = part;
+      const hasRoom = XADD_WORDS + words.length <= COMMAND_WORDS_MAX;
+      const fitsWord = ({ length }: Uint8Array, at: number): boolean =>
+        length <= (at % 2 === 0 ? VALUE_BYTES_MAX : valueBytesMax);
+      return hasRoom && entryBytesOf(words) <= this.entryBytesMax && words.every(fitsWord);
+    }
+    const bytes = byteLengthOf(part);
+    if (part.kind === 'field') {
+      const { length } = part.value;
+      const fitsPair = length > VALUE_BYTES_MAX ? length <= valueBytesMax : bytes <= PAIR_BYTES_MAX;
+      return part.name.length <= VALUE_BYTES_MAX && fitsPair;
+    }
+    if (part.kind === 'consumer' && this.#groupBytes + bytes > PAIR_BYTES_MAX) return false;
+    const isValue = part.kind === 'element' && !this.hasMembers;
+    return part.kind !== 'gap' && bytes <= (isValue ? valueBytesMax : VALUE_BYTES_MAX);
   }
-  const bytes = byteLengthOf(part);
-  if (part.kind === 'field') {
-    return fitsWord(part.name) && fitsWord(part.value) && bytes <= PAIR_BYTES_MAX;
-  }
-  if (part.kind === 'consumer' && groupBytes + bytes > PAIR_BYTES_MAX) return false;
-  return part.kind !== 'gap' && bytes <= VALUE_BYTES_MAX;
 }

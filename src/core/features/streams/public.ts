@@ -9,6 +9,7 @@ export { POLICIES } from './references.ts';
 export {
   addedOf,
   deletedIdOf,
+  ENTRY_SLACK_BYTES,
   encodeFields,
   entryBytesOf,
   entryKey,

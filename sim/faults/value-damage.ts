@@ -13,7 +13,7 @@ import { locateValue, storedItemOf } from '../../src/core/engine/cold/damage.ts'
 import { encodeValueId } from '../../src/core/engine/cold/value-id.ts';
 import type { StoredItem } from '../../src/core/engine/cold/values.ts';
 import { hasCapability } from '../../src/core/engine/databases.ts';
-import { recordsOf } from '../../src/core/engine/stored-records.ts';
+import { recordAt, recordsOf } from '../../src/core/engine/stored-records.ts';
 import { fileOfStub, HEAD_ONLY, offsetOfStub } from '../../src/core/engine/table/record.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import type { Group } from '../../src/node/group.ts';
@@ -87,7 +87,8 @@ export class ValueDamage {
     const newest = items.toSorted((a, b) => b.file - a.file || b.offset - a.offset).slice(0, 8);
     for (const among of items.length === 0 ? [] : [items, newest, newest]) {
       const item = this.#stream.pick(among);
-      const name = `${group.id} ${encodeValueId(item.id)}`;
+      // A change of the expiry gives the same stored items a new revision.
+      const name = `${group.id} ${encodeValueId({ ...item.id, revision: 0 })}`;
       if (this.#used.has(name) || this.#copiesOf(group, item) < COPIES_MIN) continue;
       this.#used.add(name);
       this.#damage(state.config.id, group, item);
@@ -149,7 +150,7 @@ export class ValueDamage {
       if (group === undefined) return true;
       const { store, files } = group;
       if (store.paused !== null || group.rebuild !== null) return false;
-      const stub = locateValue(store, item.id)?.record;
+      const stub = recordAt(store, item.id.database, item.id.key, HEAD_ONLY);
       if (!stub?.isCold || fileOfStub(stub) !== item.file || offsetOfStub(stub) !== item.offset)
         return true;
       const own = store.slab.cold.files.get(item.file)!;

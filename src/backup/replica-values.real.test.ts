@@ -87,7 +87,7 @@ test("a tool's values leave again while one entry brings them back to memory", a
   const [node, place] = [await coldNode(), new MemoryPlace()];
   const follower = await node.follow(place);
   const keys = numbers(KEYS).map((n) => `string${n}`);
-  await Promise.all(keys.map((key) => node.client.call(['EXPIRE', key, 9999])));
+  await Promise.all(keys.map((key) => node.client.call(['APPEND', key, 'x'])));
   await follower.stop();
   const plan = planLatest(await archiveIn(place));
   const { step } = Replica.prototype;

@@ -267,9 +267,13 @@ export class Draft {
     this.#store({ database, key }, { value, deadline, blockBytes });
   }
 
-  #store({ database, key }: Place, stored: Omit<StoredKey, 'revision'>): void {
+  #store(
+    { database, key }: Place,
+    stored: Omit<StoredKey, 'revision'>,
+    hasOnlyNewExpiry = false,
+  ): void {
     this.#written.push({ database, key });
-    this.#change(database, key, { ...stored, revision: this.revision });
+    this.#change(database, key, { ...stored, revision: this.revision, hasOnlyNewExpiry });
   }
 
   get stringBytesMax(): number {
@@ -287,7 +291,10 @@ export class Draft {
 
   /** Gives an existing key a new revision, and leaves its value as it is stored. */
   touch(key: string, deadline = this.find(key)!.deadline): void {
-    this.#store({ database: this.database, key }, { ...this.find(key)!, deadline });
+    const old = this.find(key)!;
+    const isSame = old.revision !== this.revision || old.hasOnlyNewExpiry === true;
+    const hasOnlyNewExpiry = isSame && this.level >= SINCE.expiryWithoutValue;
+    this.#store({ database: this.database, key }, { ...old, deadline }, hasOnlyNewExpiry);
   }
 
   /** Like `touch`, but a deadline that is not in the future deletes the key. */

@@ -188,7 +188,7 @@ const named = (part: string, key: string): RegExp =>
   new RegExp(`^-ERR VALUE_DAMAGED .* DEL, .*\\(${part} of the key "${key}" in database 0\\)`);
 
 // biome-ignore format: a list
-const NEEDING = ['EXPIRE s 99', 'PERSIST s', 'GETEX s EX 9', 'APPEND s x', 'SETRANGE s 1 x', 'SETBIT s 1 1', 'INCR s', 'RENAME s t',
+const NEEDING = ['GETEX s EX 9', 'APPEND s x', 'SETRANGE s 1 x', 'SETBIT s 1 1', 'INCRBYFLOAT s 1', 'RENAME s t',
   'COPY s t', 'MOVE s 1', 'GETDEL s', 'SET s x GET', 'GETSET s x', 'BITOP NOT t s', 'PFADD s a', 'BLPOP queue 0', 'LMOVE queue l LEFT LEFT'];
 
 test.each(NEEDING)(

@@ -167,7 +167,8 @@ export function runAsStep(
   }
   if (hasPassed(state.table.earliestDeadline(), state.logTime)) locateLive(state, bytes, view);
   beginTransaction(state, true);
-  const key = draft.find(bytes, view.keyAt, view.keyBytes, draft.database);
+  const isHeadOnly = step.operation === TX.INCREMENT;
+  const key = draft.find(bytes, view.keyAt, view.keyBytes, draft.database, isHeadOnly);
   if (!isString(key.type) && view.operation !== OPERATION.PUT)
     lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
   else {

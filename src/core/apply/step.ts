@@ -16,7 +16,7 @@ import { assert, unreachable } from '../../base/assert.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { restoreValue } from '../engine/cold/damage.ts';
-import { restoreWanted } from '../engine/cold/spill.ts';
+import { dropCopies, restoreWanted } from '../engine/cold/spill.ts';
 import {
   abortLoad,
   abortSnapshot,
@@ -102,6 +102,10 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
     case 'adopt':
       assert(maySpill(state), 'internal', 'values leave in the middle of a command');
       event.batch.adopt(state, event.itemsMax);
+      return;
+    case 'drop-copies':
+      assert(maySpill(state), 'internal', 'values leave in the middle of a command');
+      dropCopies(state, event.copies);
       return;
     case 'repair':
       assert(mayRepair(state), 'internal', 'a value is repaired in the middle of a command');

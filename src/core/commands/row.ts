@@ -268,6 +268,8 @@ const DEFAULT_TRAITS = {
     | `moves-${'member' | 'element'}`
     | `stores-${'first' | 'last'}`
     | null,
+  /** It changes only the expiry of its key, so it may need no cold value. */
+  changesExpiry: false,
   /** For `kv group check`: whether its `run` refuses these words with several groups, unless `keyPrefixes` allows them. */
   needsOneGroup: null as ((args: Arguments) => boolean) | null,
   /**

@@ -13,6 +13,7 @@ import { WORK } from '../budget/budget.ts';
 import { type Span, TYPE } from '../commands/collection.ts';
 import { DATABASES } from '../types.ts';
 import { CHANGE, type ChangedKey, type ChangeLane } from './change-lane.ts';
+import { renewStub } from './cold/stubs.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
@@ -35,6 +36,7 @@ import {
   writeRecordHead,
 } from './table/record.ts';
 import type { HashedKey, Table } from './table/table.ts';
+import type { DraftKey } from './transactions/draft-key.ts';
 import type { ValueEdits } from './value-edits.ts';
 
 const NO_OFFSET = -1;
@@ -47,14 +49,14 @@ const NO_KEY: ChangedKey = { key: new Uint8Array(0), keyAt: 0, keyBytes: 0 };
 const REMOVED = { key: NO_KEY.key, keyAt: 0, keyBytes: 0 };
 
 /** Stores the record described by `scratch.write` in the slot located last. */
-export function storeRecord(state: StoreState): void {
+export function storeRecord(state: StoreState, reportsValue = true): void {
   const { table, slab } = state;
   const { write } = state.scratch;
   const { valueBytes } = write;
   const units = recordUnits(write.keyBytes, valueBytes, write.deadline !== NO_DEADLINE);
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
-  reportWrite(state);
+  reportWrite(state, reportsValue);
   state.hooks.uses?.written(state);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
@@ -133,6 +135,18 @@ export function storeEdited(
   } else {
     storeAt(state, editRecord(state, address, edits, appended));
   }
+}
+
+/** Like `storeRecord`, for a key that has only a new expiry. A cold value stays in its file, and no report has the value. */
+export function storeExpiry(state: StoreState, key: DraftKey): void {
+  if (key.isCold && key.isInSlab) {
+    state.budget.spent += WORK.KEY + key.keyBytes;
+    reportWrite(state, false);
+    state.hooks.uses?.written(state);
+    savePreimage(state);
+    renewStub(state.table, key);
+  } else if (key.origin === null) storeRecord(state, false);
+  else storeEdited(state, state.table.address, null);
 }
 
 /** Takes the record located last out of its table, and reports no change. Returns its address. */

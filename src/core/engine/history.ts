@@ -141,10 +141,10 @@ export class History {
     this.gaps++;
   }
 
-  put(database: number, written: Omit<RecordWrite, 'deadline'>): void {
+  put(database: number, written: Omit<RecordWrite, 'deadline'>, mayHaveValue = true): void {
     if (database >= DATABASES) return;
     const { value, valueAt, valueBytes, isTyped } = written;
-    const hasValue = !isTyped && valueBytes <= HISTORY_VALUE_BYTES_MAX;
+    const hasValue = mayHaveValue && !isTyped && valueBytes <= HISTORY_VALUE_BYTES_MAX;
     const first = headOf(CHANGE.SET, isTyped ? value[valueAt]! : TYPE.STRING, database);
     const at = this.#add(first, written.revision, written, hasValue ? valueBytes : NO_VALUE_BYTES);
     const to = at + HISTORY_HEAD_BYTES + written.keyBytes;

@@ -18,6 +18,7 @@ import { TX_WORK_BYTES_MAX } from '../transaction.ts';
 import { type Configuration, type Settings, type SnapshotMeta, VALUE_BYTES_MAX } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
 import type { ValueId } from './cold/value-id.ts';
+import type { Copy } from './cold/values.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import type { Fence } from './fence.ts';
@@ -121,6 +122,8 @@ export type StoreEvent =
   | { readonly kind: 'adopt'; readonly batch: DurableBatch; readonly itemsMax: number }
   /** Replaces the stub of a damaged value by these bytes (cold/damage.ts). */
   | { readonly kind: 'repair'; readonly id: ValueId; readonly value: Uint8Array }
+  /** Gives their old stubs back to the unchanged records that `gather` has just found. */
+  | { readonly kind: 'drop-copies'; readonly copies: readonly Copy[] }
   /** Brings back the cold values that were read twice. */
   | { readonly kind: 'restore-wanted' }
   /** Runs a slice of background work. `budget` is roughly a number of records. */

@@ -393,7 +393,11 @@ export class Estimator {
     } else if (hasFlag(command, COMMAND.SHALLOW)) total = 0;
     const keepsValue = command.replaces === null && command.effect !== 'deletes';
     if (total === 0 && keepsValue && (command.flags & COMMAND.WRITES) !== 0)
-      total = sizes.coldSizeOf(node, this.#keyAt(args.at[first]!, args.bytes[first]!));
+      total = sizes.coldSizeOf(
+        node,
+        this.#keyAt(args.at[first]!, args.bytes[first]!),
+        command.changesExpiry,
+      );
     if (command.cost === 'copy')
       total += this.#copyWork(node, this.#keyAt(args.at[1]!, args.bytes[1]!));
     const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);

@@ -6,6 +6,7 @@
  *    remembered for one to three periods.
  * 3. A large write that another node has just accepted is not known.
  */
+import { SINCE } from '../../core/capabilities.ts';
 import { TYPE } from '../../core/commands/collection.ts';
 import { outsizedCellBytes } from '../../core/engine/collections/outsized-cell.ts';
 import { peekCollection, peekStream } from '../../core/engine/collections/peek.ts';
@@ -113,9 +114,11 @@ export class ValueSizes {
     return Math.min(this.#storedSize(node, key) + this.#addedTo(node, key), VALUE_BYTES_MAX);
   }
 
-  /** The size of a large value that is cold here, or 0. Any change brings all of it back to memory. */
-  coldSizeOf(node: RequestsView, key: KeyName): number {
-    if (!storeOf(node, key)?.slab.cold.stubs) return 0;
+  /** The size of a large value that is cold here, or 0. A change of the value brings all of it back to memory. */
+  coldSizeOf(node: RequestsView, key: KeyName, changesExpiry = false): number {
+    const store = storeOf(node, key);
+    if (!store?.slab.cold.stubs) return 0;
+    if (changesExpiry && store.table.level >= SINCE.expiryWithoutValue) return 0;
     const bytes = this.#storedSize(node, key);
     return this.#record.isCold ? bytes : 0;
   }

@@ -8,6 +8,7 @@
  * 3. Nobody can know the keys that a script did not name, nor the elements that it or a search such as LREM will meet.
  */
 import { valueText } from '../../core/engine/cold/damage.ts';
+import { needsNoValue } from '../../core/engine/cold/hot-requests.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isRead } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -25,7 +26,7 @@ export function guardWrites(node: ValuesView, group: Group): void {
     return;
   }
   group.damageOf ??= (request) => {
-    if (isRead(request.operation)) return null;
+    if (isRead(request.operation) || needsNoValue(request.operation)) return null;
     if (damaged.size === 0 && store.paused === null && isHot(node, group, request)) return null;
     const isAlone = peersOf(node, group).length === 0;
     const fetcher = new Fetcher(node, store, isAlone ? 'read now' : 'known');

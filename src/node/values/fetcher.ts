@@ -19,7 +19,8 @@ import type { DiskCompletion } from '../../core/disk.ts';
 import { CellsAhead } from '../../core/engine/cold/cells-ahead.ts';
 import { isLost, noteDamage } from '../../core/engine/cold/damage.ts';
 import { checkStored, type Place, storedBytesOf } from '../../core/engine/cold/file-format.ts';
-import { hasTrees } from '../../core/engine/cold/hot-requests.ts';
+import { hasTrees, needsNoValue } from '../../core/engine/cold/hot-requests.ts';
+import { expiresWithoutValue } from '../../core/engine/cold/stubs.ts';
 import type { KeyName } from '../../core/engine/cold/value-id.ts';
 import { type Damage, holdsValue, idOfPlace } from '../../core/engine/cold/values.ts';
 import type { StoreState } from '../../core/engine/state.ts';
@@ -31,8 +32,9 @@ import {
   readRecord,
 } from '../../core/engine/table/record.ts';
 import { NEEDS_NO_VALUE } from '../../core/engine/transactions/run.ts';
+import { CONDITION, TX } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
-import { isCommandList, isTransaction, OPERATION, PAGES } from '../../core/types.ts';
+import { isCommandList, isTransaction, PAGES } from '../../core/types.ts';
 import { requestHousekeeping } from '../common.ts';
 import type { RequestBytes } from '../group-state/batch.ts';
 import type { RequestVisitor } from '../requests/summary.ts';
@@ -95,12 +97,14 @@ export class Fetcher implements RequestVisitor {
   }
 
   plain(source: Uint8Array, { operation, database, keyAt, keyBytes }: CommandView): void {
-    const needsNone = operation === OPERATION.PUT || operation === OPERATION.DELETE;
-    if (!needsNone && keyBytes > 0) this.#key(database, source, keyAt, keyBytes);
+    if (!needsNoValue(operation) && keyBytes > 0) this.#key(database, source, keyAt, keyBytes);
   }
 
-  step({ operation, bytes, keyAt, keyBytes }: TxReader, database: number): void {
-    if (NEEDS_NO_VALUE[operation] === 0) this.#key(database, bytes, keyAt, keyBytes);
+  step({ operation, condition, bytes, keyAt, keyBytes }: TxReader, database: number): void {
+    if (NEEDS_NO_VALUE[operation] === 1) return;
+    const changesExpiry = operation === TX.EXPIRE || operation === TX.PERSIST;
+    const comparesValue = condition === CONDITION.EQUALS || condition === CONDITION.DIFFERS;
+    this.#key(database, bytes, keyAt, keyBytes, changesExpiry && !comparesValue ? 'expiry' : null);
   }
 
   words(command: Command, args: Arguments, database: number): void {
@@ -114,19 +118,33 @@ export class Fetcher implements RequestVisitor {
     }
     someKey(command, args, ({ source, at, bytes }, word) => {
       const use = command.cellsAhead === null ? null : { command, args, word };
-      this.#key(database, source, at[word]!, bytes[word]!, use);
+      this.#key(database, source, at[word]!, bytes[word]!, command.changesExpiry ? 'expiry' : use);
       return false;
     });
   }
 
-  #key(database: number, source: Uint8Array, at: number, bytes: number, use: Use | null = null) {
+  #key(
+    database: number,
+    source: Uint8Array,
+    at: number,
+    bytes: number,
+    use: Use | 'expiry' | null = null,
+  ) {
     const table = this.#store.tables.find((each) => each.database === database);
     if (!table?.locate(source, at, at + bytes)) return;
-    this.#record(table.address, database);
     const { paused, slab } = this.#store;
+    if (use === 'expiry') {
+      readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), RECORD, HEAD_ONLY);
+      const { bytes: value, valueAt, valueBytes, isTyped } = RECORD;
+      const type = isTyped ? value[valueAt]! : TYPE.STRING;
+      RECORD.bytes = PENDING;
+      if (expiresWithoutValue(table.level, { type, value, valueAt, valueBytes })) return;
+    }
+    this.#record(table.address, database);
     const { isTyped } = RECORD;
     const name = isTyped ? { database, key: source.subarray(at, at + bytes) } : null;
-    if (name !== null && use !== null && paused === null) this.#cells(use, name);
+    if (name !== null && use !== null && use !== 'expiry' && paused === null)
+      this.#cells(use, name);
     if (name !== null && this.#way !== 'read ahead' && slab.cold.damaged.size > 0)
       this.#elementsOf(name);
     RECORD.bytes = PENDING;

@@ -4,7 +4,7 @@
  * 1. A file is *dead* once no stub names it. It is removed when no snapshot that is kept or being
  *    written names it either. Enough dead files make a snapshot due.
  * 2. A file that stays less than half live has its live values copied to the newest file. It is given
- *    some time first, because the head of a queue empties by itself.
+ *    some time first, because the head of a queue empties by itself. Values that have only returned to memory count as live.
  * 3. Otherwise the files are scrubbed in turn, slowly. repair.ts takes each damaged value that a sweep finds.
  */
 import type { DiskCompletion } from '../../core/disk.ts';
@@ -88,7 +88,8 @@ function longestSparse(node: ValuesView, replica: Replica, live: ValueFile[]): V
   const damaged = new Set(store.slab.cold.damaged.values().map(({ file }) => file));
   const { valueFileBytes, valueSettleMs } = node.config;
   const isSparse = (file: ValueFile): boolean =>
-    2 * file.liveBytes + 2 * BATCH_ALIGN_BYTES < file.bytes &&
+    2 * (file.liveBytes + (file.takesCopies ? file.copiedBytes : 0)) + 2 * BATCH_ALIGN_BYTES <
+      file.bytes &&
     (file !== appending || 8 * file.bytes >= valueFileBytes) &&
     !damaged.has(file.number);
   const sparse = new Set(live.filter(isSparse));

@@ -11,6 +11,7 @@
 import { logIndex } from '../../base/units.ts';
 import { storeCommand } from '../../core/apply/table.ts';
 import { sizeAt } from '../../core/command.ts';
+import { needsNoValue } from '../../core/engine/cold/hot-requests.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
 import { forEachEffect } from '../../core/features/scripts/public.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
@@ -31,7 +32,8 @@ const mayFetch = ({ store, rebuild }: Group): boolean =>
 /** Starts the reads of the request's cold values. Returns the reason to wait for them, or null (rule 1). */
 export function awaitValues(node: PrefetchView, route: Route, request: RoutedRequest) {
   // A follower reads the values of a write too, because it will apply that write.
-  if (route.replica === null || !mayFetch(route.replica)) return null;
+  if (route.replica === null || needsNoValue(request.operation) || !mayFetch(route.replica))
+    return null;
   return isHot(node, route.replica, request) ? null : startWait(node, route, request);
 }
 

@@ -65,13 +65,16 @@ export function spillSome(node: ValuesView, replica: Replica, excessBytes: numbe
   const before = replica.open?.leavingBytes ?? 0;
   // Small batches would cost a sync each.
   const bytesMax = Math.min(valueBatchBytes, Math.max(excessBytes, valueBatchBytes / 4));
-  lap.visits += gather(store, () => openBatch(node, replica, bytesMax + (bytesMax >>> 2)), {
+  const batchOf = () => openBatch(node, replica, bytesMax + (bytesMax >>> 2));
+  const { visits, copies } = gather(store, batchOf, {
     valueBytesMin: coldValueBytesMin,
     bytesMax: bytesMax - before,
     visitsMax: SLICE_FACTOR * reclaimRecords,
   });
   const leavingBytes = replica.open?.leavingBytes ?? 0;
-  lap.takenBytes += leavingBytes - before;
+  if (copies.length > 0) stepStore(node, store, { kind: 'drop-copies', copies });
+  lap.visits += visits;
+  lap.takenBytes += copies.reduce((sum, it) => sum + it.valueBytes, leavingBytes - before);
   const hasEndedLap = store.slab.hand === 0;
   if (hasEndedLap || leavingBytes >= bytesMax) sealBatch(node, replica);
   if (!hasEndedLap) return true;

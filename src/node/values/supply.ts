@@ -121,7 +121,10 @@ const valueIn = ({ bytes, valueAt, valueBytes }: RecordView): Uint8Array =>
 function readAhead({ prefetched }: ColdValues, id: ValueId): Uint8Array | null {
   const item = newRecordView();
   for (const bytes of prefetched.values()) {
-    if (bytes.length === 0 || readStored(bytes, 0, item) < 0 || !isRecordOf(item, id)) continue;
+    if (bytes.length === 0 || readStored(bytes, 0, item) < 0) continue;
+    // A change of the expiry leaves an older revision in the item.
+    item.revision = Math.max(item.revision, id.revision);
+    if (!isRecordOf(item, id)) continue;
     if (itemDatabase(bytes, FRAME_BYTES) === id.database) return valueIn(item);
   }
   return null;

@@ -72,7 +72,7 @@ function tryCommitCells(state: StoreState, draft: Draft): boolean {
   if (draft.keyCount !== 1 || draft.changedCount !== 1) return false;
   if (state.hooks.dependents?.isEmpty === false) return false;
   const key = draft.changed[0]!;
-  if (!key.exists || key.collection === null || key.wasExpired) return false;
+  if (!key.exists || key.collection === null || key.wasExpired || key.isUnread) return false;
   nextRevision(state);
   state.pages.commit();
   if (fitsRecord(key)) {

@@ -1,7 +1,7 @@
 /**
  * Runs MGET straight on the table, with its keys in the look-ahead.
  *
- * It takes only the plain case: a lone command on database 0, with small strings. Otherwise it
+ * It takes only the plain case: a lone command on database 0, with small strings in memory. Otherwise it
  * changes nothing, and the command takes the general way.
  */
 import { putU32BE } from '../../../base/bytes.ts';
@@ -15,7 +15,13 @@ import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { hasCapability } from '../../engine/databases.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { LOOK_AHEAD_KEYS } from '../../engine/table/look-ahead.ts';
-import { hasPassed, isLarge, NO_DEADLINE, readRecord } from '../../engine/table/record.ts';
+import {
+  HEAD_ONLY,
+  hasPassed,
+  isLarge,
+  NO_DEADLINE,
+  readRecord,
+} from '../../engine/table/record.ts';
 import type { ResultLane } from '../../results.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 
@@ -50,14 +56,15 @@ export function tryMget(state: StoreState, bytes: Uint8Array, first: number, lan
   out.array(keys);
   for (let row = first; row < first + keys; row++) {
     const isStored = table.findRow(bytes, row);
-    if (isStored) readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+    if (isStored)
+      readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
     const deadline = isStored ? state.leaseClock.deadlineOf(record) : NO_DEADLINE;
     if (!isStored || hasPassed(deadline, logTime)) {
       out.null();
       continue;
     }
     const isLong = record.isTyped && record.bytes[record.valueAt] === TYPE.LONG_STRING;
-    if (isLong || isLarge(record.valueBytes)) {
+    if (isLong || record.isCold || isLarge(record.valueBytes)) {
       arena.rewind();
       return false;
     }

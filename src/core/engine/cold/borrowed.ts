@@ -21,7 +21,8 @@ interface Key {
   readonly valueBytes: number;
   readonly isCold: boolean;
   readonly isChanged: boolean;
-  readonly collection: object | null;
+  readonly hasOnlyNewDeadline: boolean;
+  readonly collection: { open(bytes: Uint8Array, at: number): void } | null;
   value: Uint8Array;
   valueAt: number;
   isUnread: boolean;
@@ -39,8 +40,10 @@ export class BorrowedValues {
   /** Fetches the value of a key that `isUnread`. */
   add(slab: Slab, key: Key): void {
     key.isUnread = false;
-    if (key.isChanged) return;
+    if (key.isChanged && !key.hasOnlyNewDeadline) return;
     this.#read(slab, key, !HEAD_ONLY);
+    // A change of the expiry has opened only the skeleton.
+    key.collection?.open(key.value, key.valueAt);
     this.#keys.push(key);
     this.bytes += key.valueBytes;
   }

@@ -145,8 +145,8 @@ const FIELDS = OTHERS.flatMap((value, n) => [`f${n}`, value]);
 
 // biome-ignore format: a table
 const LOSSES: [name: string, fill: Words[], part: string, needs: Words[], works: Words[], ends: Words][] = [
-  ['string', [['SET', 'k', LOST]], 'the value', ['GET k', 'MGET a k', 'EXPIRE k 9', 'APPEND k x'], ['EXISTS k', 'STRLEN k', 'KEYS *'], 'SET k new'],
-  ['small hash', [['HSET', 'k', 'f', LOST], 'HEXPIRE k 99 FIELDS 1 f'], 'the value', ['HGET k f', 'HSET k g 1'], ['TYPE k', 'FT.CREATE idx ON HASH SCHEMA f TEXT'], 'DEL k'],
+  ['string', [['SET', 'k', LOST]], 'the value', ['GET k', 'MGET a k', 'GETEX k EX 9', 'APPEND k x'], ['EXISTS k', 'EXPIRE k 9', 'STRLEN k', 'KEYS *'], 'SET k new'],
+  ['small hash', [['HSET', 'k', 'f', LOST], 'HEXPIRE k 99 FIELDS 1 f'], 'the value', ['HGET k f', 'HSET k g 1', 'EXPIRE k 9'], ['TYPE k', 'FT.CREATE idx ON HASH SCHEMA f TEXT'], 'DEL k'],
   ['list', [['RPUSH', 'k', LOST, ...OTHERS]], 'an element', ['LPOP k', 'LRANGE k 0 -1', 'LMOVE k l LEFT LEFT'], ['RPOP k', 'LINDEX k 1', 'LPUSH k a', 'LPOP k'], 'LTRIM k 1 -1'],
   ['list, replaced', [['RPUSH', 'k', LOST, ...OTHERS]], 'an element', ['LINDEX k 0'], ['RENAME k l', 'RENAME l k'], 'LSET k 0 new'],
   ['hash', [['HSET', 'k', 'f', LOST, ...FIELDS]], 'an element', ['HGET k f', 'HGETALL k'], ['HGET k f7', 'HKEYS k', 'HSET k g 1'], 'HDEL k f'],

@@ -73,6 +73,7 @@ export function noteDamage({ slab: { cold } }: StoreState, stub: RecordView, dat
   const damage: Damage = { ...item, owner, isOverdue: false, mayPass: false };
   if (cold.damaged.size >= DAMAGED_MAX) cold.forget(cold.damaged.values().next().value!);
   cold.damaged.set(place, damage);
+  cold.files.get(item.file)!.takesCopies = false;
   return damage;
 }
 

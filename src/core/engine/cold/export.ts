@@ -8,6 +8,7 @@
  * 3. The plan reads no value. A stub has its value's length and CRC, and those give each block's.
  * 4. A block that differs from its plan is damaged. A plan keeps four bytes for each stub, and needs
  *    eight while it is made.
+ * 5. If a key's expiry has changed, its stored item has an older head. The plan keeps the stub's, in 24 more bytes.
  */
 import { align8 } from '../../../base/bytes.ts';
 import { crc32c, joinCrc32c } from '../../../base/crc32c.ts';
@@ -20,12 +21,27 @@ import {
   BlockSink,
   bodyCrcOf,
 } from '../snapshot/format.ts';
-import { copyItems, crcOfFullItem, readStubItem } from '../snapshot/items.ts';
-import type { RecordView } from '../table/record.ts';
-import { FRAME_BYTES, LOST_FILE, type Place, storedBytesOf, valueFileName } from './file-format.ts';
+import {
+  copyItems,
+  crcOfFullItem,
+  itemDatabase,
+  putRecord,
+  readItem,
+  readStubItem,
+} from '../snapshot/items.ts';
+import { MARK_BITS, NO_DEADLINE, newRecordView, type RecordView } from '../table/record.ts';
+import {
+  FRAME_BYTES,
+  LOST_FILE,
+  MARK,
+  type Place,
+  storedBytesOf,
+  valueFileName,
+} from './file-format.ts';
 
 /** Offsets and lengths within a window fit 16 bits, as multiples of 8. */
 const WINDOW_BYTES_MAX = 8 << 16;
+const NO_HEADS = new Float64Array(0);
 
 export interface FileRange {
   readonly file: string;
@@ -38,6 +54,8 @@ export interface PlannedBlock extends BlockHeader {
   readonly source: FileRange;
   /** For each stored item of a window, its offset in the upper half and its length in the lower. */
   readonly items: Uint32Array | null;
+  /** Three numbers for each of those items whose head is old: its offset with the marks, and the revision and the deadline of its stub. */
+  readonly heads: Float64Array;
 }
 
 export type ExportStep =
@@ -52,6 +70,8 @@ interface Window {
   words: Uint32Array;
   used: number;
   end: number;
+  heads: Float64Array;
+  usedHeads: number;
 }
 
 /** `source` is the first read of the snapshot's content, and gives the usual size of reads. False: it is damaged. */
@@ -79,7 +99,7 @@ export function* planExport(
       if (sink.bodyBytes === 0) continue;
       const header = { kind, group, number, bodyBytes: sink.bodyBytes };
       const bytes = sink.seal(group, number++);
-      const block = { ...header, bodyCrc: bodyCrcOf(bytes), source, items: null };
+      const block = { ...header, bodyCrc: bodyCrcOf(bytes), source, items: null, heads: NO_HEADS };
       yield { kind: 'block', block, bytes };
       if (kind === BLOCK_KIND.END) return true;
     }
@@ -89,13 +109,20 @@ export function* planExport(
 
 /** Makes the block from what was read at its source. Null: that is damaged. */
 export function makeBlock(block: PlannedBlock, read: Uint8Array): Uint8Array | null {
-  const { kind, items, source, bodyBytes } = block;
+  const { kind, items, heads, source, bodyBytes } = block;
   if (read.length < source.length) return null;
   const sink = new BlockSink(kind);
   sink.bytes = new Uint8Array(BLOCK_HEADER_BYTES + bodyBytes);
   if (items === null) copyHot(read, sink, null);
+  const [newHeads, item] = [byStart(heads), newRecordView()];
   items?.forEach((_, n) => {
-    sink.append(read, startOf(items, n), endOf(items, n, source.length));
+    const [start, end] = [startOf(items, n), endOf(items, n, source.length)];
+    const head = newHeads.get(start);
+    if (head === undefined) sink.append(read, start, end);
+    else if (readItem(read, start, end, item) === end && !item.isCold) {
+      [item.revision, item.deadline] = [head.revision, head.deadline];
+      putRecord(sink, item, itemDatabase(read, start));
+    }
   });
   if (sink.bodyBytes !== bodyBytes) return null;
   const bytes = sink.seal(block.group, block.number);
@@ -106,6 +133,17 @@ export function makeBlock(block: PlannedBlock, read: Uint8Array): Uint8Array | n
 const startOf = (items: Uint32Array, n: number): number => 8 * (items[n]! >>> 16) + FRAME_BYTES;
 const endOf = (items: Uint32Array, n: number, lastEnd: number): number =>
   n === items.length - 1 ? lastEnd : 8 * ((items[n]! >>> 16) + (items[n]! & 0xffff));
+
+/** Decodes a window's `heads`. `addedBytes` is by how much the new head is longer than the old one. */
+function byStart(heads: Float64Array) {
+  const decoded = new Map<number, { revision: number; deadline: number; addedBytes: number }>();
+  for (let at = 0; at < heads.length; at += 3) {
+    const [offset, revision, deadline] = [heads[at]!, heads[at + 1]!, heads[at + 2]!];
+    const addedBytes = (deadline === NO_DEADLINE ? 0 : 8) - (offset & MARK.OLD_DEADLINE ? 8 : 0);
+    decoded.set((offset & ~MARK_BITS) + FRAME_BYTES, { revision, deadline, addedBytes });
+  }
+  return decoded;
+}
 
 /** Copies a block's body without its stubs, which go to `windows`. False: it is malformed. */
 function copyHot(body: Uint8Array, sink: BlockSink, windows: Windows | null): boolean {
@@ -127,15 +165,21 @@ class Windows {
 
   add({ file, offset }: Place, stub: RecordView, crc: number): void {
     const windows = this.#byFile.getOrInsertComputed(file, () => []);
-    const [nth, at] = [Math.floor(offset / this.#windowBytes), offset % this.#windowBytes];
-    windows[nth] ??= { words: new Uint32Array(16), used: 0, end: 0 };
+    const [nth, marks] = [Math.floor(offset / this.#windowBytes), offset & MARK_BITS];
+    const at = (offset % this.#windowBytes) - marks;
+    windows[nth] ??= { words: new Uint32Array(16), used: 0, end: 0, heads: NO_HEADS, usedHeads: 0 };
     const window = windows[nth];
     if (window.used === window.words.length)
       window.words = grown(window.words, new Uint32Array(window.used + 2 * (window.used >>> 2)));
-    const length = storedBytesOf(stub);
+    const length = storedBytesOf(stub, marks);
     window.words[window.used++] = crc;
     window.words[window.used++] = ((at / 8) << 16) | ((length / 8) & 0xffff);
     window.end = Math.max(window.end, at + length);
+    if (marks === 0) return;
+    if (window.usedHeads === window.heads.length)
+      window.heads = grown(window.heads, new Float64Array(2 * window.usedHeads + 3));
+    window.heads.set([at + marks, stub.revision, stub.deadline], window.usedHeads);
+    window.usedHeads += 3;
   }
 
   /** Plans one block for each window, and forgets them. */
@@ -149,14 +193,17 @@ class Windows {
         const { words, used, end } = window;
         new BigUint64Array(words.buffer, 0, used / 2).sort();
         const items = new Uint32Array(used / 2).map((_, n) => words[2 * n + 1]!);
+        const heads = window.heads.slice(0, window.usedHeads);
+        const newHeads = byStart(heads);
         let [bodyBytes, bodyCrc] = [0, 0];
         for (let n = 0; n < items.length; n++) {
-          const length = endOf(items, n, end) - startOf(items, n);
+          const start = startOf(items, n);
+          const length = endOf(items, n, end) - start + (newHeads.get(start)?.addedBytes ?? 0);
           bodyCrc = joinCrc32c(bodyCrc, words[2 * n]!, length);
           bodyBytes += length;
         }
         const source = { file, offset: nth * this.#windowBytes, length: end };
-        yield { kind: BLOCK_KIND.RECORDS, group, bodyBytes, bodyCrc, source, items };
+        yield { kind: BLOCK_KIND.RECORDS, group, bodyBytes, bodyCrc, source, items, heads };
       }
     }
   }

@@ -10,13 +10,14 @@
  * 2. No two batches share a block, so a torn write cannot damage an earlier batch.
  * 3. A file has no header and no index. Only stubs say which of its items count, and a reader finds
  *    the next item after padding or damage by trying each multiple of 8.
+ * 4. A change of a key's expiry leaves its item as it is. Only the stub has the new revision and deadline.
  */
 import { align8, getU32, putU32 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { valueFilePrefix } from '../../disk.ts';
 import type { BlockSink } from '../snapshot/format.ts';
 import { putRecord, readItem } from '../snapshot/items.ts';
-import { NO_DEADLINE, type RecordView } from '../table/record.ts';
+import { marksOfStub, NO_DEADLINE, offsetOfStub, type RecordView } from '../table/record.ts';
 
 export const FRAME_BYTES = 8;
 export const BATCH_ALIGN_BYTES = 4096;
@@ -39,13 +40,25 @@ export const valueFileName = (
   suffix: 'values' | 'damaged' = 'values',
 ): string => `${valueFilePrefix(group)}${number.toString(16).padStart(8, '0')}.${suffix}`;
 
-/** The offset of the key in the stored item of this record. */
-export const keyOffsetOf = ({ deadline }: RecordView): number =>
-  deadline === NO_DEADLINE ? HEAD_BYTES_MAX - 8 : HEAD_BYTES_MAX;
+/** The marks of a stub whose expiry has changed: its item has an older head, and that head has a deadline. */
+export const MARK = { OLD_HEAD: 1, OLD_DEADLINE: 2 } as const;
 
-/** The length of the stored item of this record. */
-export const storedBytesOf = (record: RecordView): number =>
-  align8(keyOffsetOf(record) + record.keyBytes + record.valueBytes);
+/** The offset of a stub's item together with its marks, as `newStub` takes it. */
+export const markedOffsetOf = (stub: RecordView): number => offsetOfStub(stub) + marksOfStub(stub);
+
+/** The marks that describe the item of this stub after a change of its expiry. */
+export const oldHeadMarksOf = (stub: RecordView): number =>
+  MARK.OLD_HEAD | (keyOffsetOf(stub) === HEAD_BYTES_MAX ? MARK.OLD_DEADLINE : 0);
+
+/** The offset of the key in a record's stored item. Pass `marks` unless the record is a stub in memory. */
+export function keyOffsetOf(record: RecordView, marks = marksOfStub(record)): number {
+  const isLong = marks === 0 ? record.deadline !== NO_DEADLINE : (marks & MARK.OLD_DEADLINE) !== 0;
+  return isLong ? HEAD_BYTES_MAX : HEAD_BYTES_MAX - 8;
+}
+
+/** The length of that item. */
+export const storedBytesOf = (record: RecordView, marks = marksOfStub(record)): number =>
+  align8(keyOffsetOf(record, marks) + record.keyBytes + record.valueBytes);
 
 function headCrc(bytes: Uint8Array, at: number, valueAt: number, { file, offset }: Place): number {
   const seed = getU32(bytes, at) ^ Math.imul(file, 0x9e37_79b1) ^ offset;
@@ -57,7 +70,7 @@ export function putStored(sink: BlockSink, record: RecordView, database: number,
   const at = sink.reserve(FRAME_BYTES);
   putRecord(sink, record, database);
   putU32(sink.bytes, at, record.valueCrc);
-  const valueAt = at + keyOffsetOf(record) + record.keyBytes;
+  const valueAt = at + keyOffsetOf(record, 0) + record.keyBytes;
   putU32(sink.bytes, at + 4, headCrc(sink.bytes, at, valueAt, place));
 }
 

@@ -19,6 +19,12 @@ import type { ListReader } from '../transactions/payload-reader.ts';
 export const hasTrees = (bytes: Uint8Array, valueAt: number): boolean =>
   (bytes[valueAt + TYPED.TREES]! & ~HAS_FIELD_DEADLINES) !== 0;
 
+/** Whether a native operation needs no cold value, whatever its key holds. No integer is long enough to be cold. */
+export const needsNoValue = (operation: number): boolean =>
+  operation === OPERATION.PUT ||
+  operation === OPERATION.DELETE ||
+  operation === OPERATION.INCREMENT;
+
 const NONE = new Uint8Array(0);
 
 export class HotRequests {
@@ -79,7 +85,7 @@ export class HotRequests {
       if (keyBytes < 0 || keyBytes > next - keyAt) break;
       const operation = operationAt(source, at);
       this.#starts[row] = at;
-      const needsNone = operation === OPERATION.PUT || operation === OPERATION.DELETE;
+      const needsNone = needsNoValue(operation);
       if (needsNone) this.#isHot[row] = 1;
       if (isCommandList(operation)) {
         const payload = keyAt + keyBytes;

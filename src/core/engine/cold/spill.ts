@@ -10,6 +10,7 @@
  *    from the start. So a batch that cannot be written is simply dropped.
  * 3. The same batches carry live values out of files that are mostly garbage (sweep.ts).
  * 4. Pages, leases, the catalog, scripts and etcd's keys stay in memory.
+ * 5. A value that was only read since it returned to memory needs no batch. It gets its old stub back (copies.ts).
  */
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
@@ -29,6 +30,7 @@ import {
   fileOfStub,
   HEAD_ONLY,
   isLease,
+  marksOfStub,
   newRecordView,
   offsetOfStub,
   type RecordView,
@@ -44,7 +46,7 @@ import {
   readStored,
 } from './file-format.ts';
 import { newStub } from './stubs.ts';
-import type { ValueFile } from './values.ts';
+import type { Copy, ValueFile } from './values.ts';
 
 /** Items on their way to the end of a file. Only one batch of a file may be open at a time. */
 export class Batch {
@@ -152,11 +154,20 @@ function tablesOf({ loading, settings, tables }: StoreState): Table[] {
   ].filter(isForValues);
 }
 
-/** Locates the item's key, and reads its head into `record`. True: that is the item's record. */
-function locateSame(table: Table, item: RecordView, record: RecordView): boolean {
+/**
+ * Locates the item's key, and reads its head into `record`. True: that is the item's record.
+ * If the item lies at the `place` that the record's stub names, it first gets the stub's revision and deadline.
+ */
+function locateSame(table: Table, item: RecordView, record: RecordView, place?: Place): boolean {
   if (!table.locate(item.bytes, item.keyAt, item.keyAt + item.keyBytes)) return false;
   const { slab, address } = table;
   readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
+  if (place !== undefined) {
+    if (!record.isCold || fileOfStub(record) !== place.file) return false;
+    if (offsetOfStub(record) !== place.offset) return false;
+    if (marksOfStub(record) !== 0)
+      [item.revision, item.deadline] = [record.revision, record.deadline];
+  }
   return (
     record.revision === item.revision &&
     record.valueCrc === item.valueCrc &&
@@ -166,13 +177,11 @@ function locateSame(table: Table, item: RecordView, record: RecordView): boolean
   );
 }
 
-/** The table with the stub that names the item at `at`, which it has located. Null: the item is garbage. */
+/** The table with the stub that names the item at `at`, which it has located and read into `scratch.record`. Null: the item is garbage. */
 export function ownerOf(state: StoreState, at: number, item: RecordView, place: Place) {
   const database = itemDatabase(item.bytes, at + FRAME_BYTES);
   const table = state.tables.find((each) => each.database === database);
-  const { record } = state.scratch;
-  if (table === undefined || !locateSame(table, item, record) || !record.isCold) return null;
-  return fileOfStub(record) === place.file && offsetOfStub(record) === place.offset ? table : null;
+  return table !== undefined && locateSame(table, item, state.scratch.record, place) ? table : null;
 }
 
 /** Table PAGES does not tell pages from blobs, so a blob that could be a page stays too. */
@@ -197,17 +206,19 @@ export interface Gathering {
 
 /**
  * Moves the hand, and adds the values that it passes to the batch, which it asks for only then.
- * Returns the number of its visits. `slab.hand` is 0 afterwards if it has ended a lap.
+ * Returns the number of its visits, and the copies, which `dropCopies` must get at once.
+ * `slab.hand` is 0 afterwards if it has ended a lap.
  */
-export function gather(state: StoreState, batchOf: () => Batch, limits: Gathering): number {
+export function gather(state: StoreState, batchOf: () => Batch, limits: Gathering) {
   const { slab } = state;
   const { valueBytesMin, bytesMax, visitsMax } = limits;
   const [record, tables] = [newRecordView(), tablesOf(state)];
   const unitsMin = 1 + Math.ceil(valueBytesMin / UNIT_BYTES);
   let [visits, bytes] = [0, 0];
+  const copies: Copy[] = [];
   if (tables.length === 0) {
     slab.hand = 0;
-    return 0;
+    return { visits, copies };
   }
   do {
     const addresses = slab.nextRecords(unitsMin);
@@ -220,13 +231,28 @@ export function gather(state: StoreState, batchOf: () => Batch, limits: Gatherin
       if (owner < 0) continue;
       // Neighbours are mostly of one table.
       [tables[0], tables[owner]] = [tables[owner]!, tables[0]!];
+      const [{ valueBytes }, place] = [record, slab.cold.copies.placeOf(address, record)];
+      bytes += valueBytes;
+      if (place !== null) {
+        copies.push({ table: tables[0]!, address, place, valueBytes });
+        continue;
+      }
       const batch = batchOf();
       batch.add(tables[0]!, record);
-      batch.leavingBytes += record.valueBytes;
-      bytes += record.valueBytes;
+      batch.leavingBytes += valueBytes;
     }
   } while (slab.hand !== 0 && visits < visitsMax && bytes < bytesMax);
-  return visits;
+  return { visits, copies };
+}
+
+/** Replaces the records by stubs that name their old places. */
+export function dropCopies({ slab }: StoreState, copies: readonly Copy[]): void {
+  const record = newRecordView();
+  for (const { table, address, place } of copies) {
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+    table.locateRecord(address);
+    table.store(stubFor(slab, record, place));
+  }
 }
 
 /** Brings back the values that were read twice, from the copies that those reads have made. */
@@ -235,6 +261,9 @@ export function restoreWanted(state: StoreState): void {
   for (const fetched of state.slab.cold.takeWanted()) {
     const end = readStored(fetched.bytes, 0, item);
     const table = end === fetched.bytes.length ? ownerOf(state, 0, item, fetched) : null;
-    table?.store(newRecord(state.slab, item));
+    if (table === null) continue;
+    const address = newRecord(state.slab, item);
+    state.slab.cold.copies.add(address, state.scratch.record);
+    table.store(address);
   }
 }

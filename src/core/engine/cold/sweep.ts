@@ -89,6 +89,7 @@ export class Sweep {
     const isShort = bytes.length < askedBytes;
     let at = 0;
     this.#neededBytes = 0;
+    if (batchOf !== null) this.file.takesCopies = false;
     while (at < bytes.length) {
       const place = { file: this.file.number, offset: this.#offset + at };
       const length = checkStored(bytes, at, place, item);

@@ -5,13 +5,14 @@
  * 2. A read *borrows* a copy, and the stub stays. No result and no counted work depends on that.
  * 3. Every borrowed value is checked against the CRC in its stub. A wrong one throws `DamagedValue`,
  *    because a command cannot go on without its value. damage.ts says what follows.
- * 4. A value that is borrowed twice is *wanted*: background work brings it back to memory.
+ * 4. A value that is borrowed twice is *wanted*: background work brings it back to memory, and copies.ts keeps its place.
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { type DiskFile, valueFilePrefix } from '../../disk.ts';
 import { fileOfStub, offsetOfStub, type RecordView } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
+import { Copies } from './copies.ts';
 import { keyOffsetOf, LOST_FILE, type Place, storedBytesOf, valueFileName } from './file-format.ts';
 import { idOfRecord, type KeyName, type ValueId } from './value-id.ts';
 
@@ -27,6 +28,10 @@ export interface ValueFile {
   bytes: number;
   /** The stored items that stubs name. */
   liveBytes: number;
+  /** The stored items whose values have returned to memory, and are unchanged there. */
+  copiedBytes: number;
+  /** Those values may get their stubs back. That ends when the file has had damage, or is being emptied. */
+  takesCopies: boolean;
   /** An earlier process has stopped at a damaged value in it, and has left a file that says so. */
   isMarked: boolean;
   /** The running sweep, which hears of each stub that comes (1) or goes (-1). */
@@ -36,6 +41,14 @@ export interface ValueFile {
 /** A stored item, as it was read from its place. */
 export interface Fetched extends Place {
   readonly bytes: Uint8Array;
+}
+
+/** A record that can leave memory without a write, because its value still lies at this place. */
+export interface Copy {
+  readonly table: Table;
+  readonly address: number;
+  readonly place: Place;
+  readonly valueBytes: number;
 }
 
 /** What a stub says of its stored item. */
@@ -92,6 +105,7 @@ export const idOfPlace = (file: number, offset: number): number =>
 export class ColdValues {
   group = 0;
   readonly files = new Map<number, ValueFile>();
+  readonly copies = new Copies(this.files);
   /** False: the store has no node's directory, and refuses a snapshot that names other files than its own. */
   mayLackFiles = false;
   readNow: ReadNow | null = null;
@@ -150,7 +164,16 @@ export class ColdValues {
 
   addFile(number = this.#lastNumber + 1): ValueFile {
     const name = valueFileName(this.group, number);
-    const file = { number, name, bytes: 0, liveBytes: 0, isMarked: false, sweep: null };
+    const file = {
+      number,
+      name,
+      bytes: 0,
+      liveBytes: 0,
+      copiedBytes: 0,
+      takesCopies: true,
+      isMarked: false,
+      sweep: null,
+    };
     this.#lastNumber = Math.max(this.#lastNumber, number);
     this.files.set(number, file);
     return file;

@@ -6,6 +6,7 @@ import type { Times } from '../../commands/cells/expiring-fields.ts';
 import { type CollectionType, TYPE, VISITS_MAX } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { BORROWED_BYTES_MAX } from '../cold/borrowed.ts';
 import type { KeyName } from '../cold/value-id.ts';
 import { workOfLongValue } from '../quota/request-memory.ts';
@@ -117,6 +118,7 @@ export class DraftCollections implements Workspace {
 
   /** The collection of a key that exists and has one. With HEAD_ONLY, it may lack the cells of its small sequences. */
   of(key: DraftKey, isHeadOnly = false): OpenCollection {
+    if (key.isUnread && !isHeadOnly) this.#draft.borrowed.add(this.#draft.store.slab, key);
     if (key.collection !== null) return key.collection;
     const held = this.#held;
     if (held?.key === key) {
@@ -127,11 +129,17 @@ export class DraftCollections implements Workspace {
     }
     const collection = this.#take(COLLECTION_TYPES[key.type]!, key.database);
     this.countSequences(collection.type.orders.length);
-    if (key.isUnread && !isHeadOnly) this.#draft.borrowed.add(this.#draft.store.slab, key);
     collection.open(key.value, key.valueAt);
     collection.key = key;
     key.collection = collection;
     return collection;
+  }
+
+  /** What the key's cells count towards the quota. It opens the collection as `of` does, but reads no cold value. */
+  bytesOf(key: DraftKey): number {
+    if (!key.isUnread) return (key.collection ?? this.of(key)).bytes;
+    this.of(key, HEAD_ONLY);
+    return key.logicalBytes - key.keyBytes - KEY_OVERHEAD_BYTES;
   }
 
   /** Null: the key has another type. */

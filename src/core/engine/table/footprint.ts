@@ -65,6 +65,7 @@ export function overheadPerKey(footprint: StoreFootprint): number {
 /** What counts towards a node's budget of memory. A table that is being loaded counts the slots that it has used. */
 export function memoryBytesOf({ slab, tables, retired, loading }: StoreState): number {
   let bytes = slab.heldBytes + (loading === null ? 0 : LOADED_KEY_BYTES * liveKeys(loading));
+  bytes += slab.cold.copies.memoryBytes;
   for (const table of tables) bytes += bytesOfTable(table);
   for (const { table } of retired) bytes += bytesOfTable(table);
   return bytes;

@@ -57,6 +57,7 @@ export function compactSome(state: StoreState, movesMax: number): void {
   for (let moves = 0; moves < movesMax && slab.isFragmented(); moves++) {
     if (!slab.moveOne()) return;
     relocate(state, slab.movedFrom, slab.movedTo);
+    slab.cold.copies.moved(slab.movedFrom, slab.movedTo);
     slab.free(slab.movedFrom);
   }
 }
@@ -87,6 +88,7 @@ function freeSlice(state: StoreState, retired: RetiredTable, budget: number): nu
     if (address === 0) continue;
     shard.slots[2 * retired.slot + 1] = 0;
     if (retired.table.coldBytes > 0) retired.table.countStub(address, -1);
+    state.slab.cold.copies.forget(address);
     state.slab.free(address);
     left--;
   }

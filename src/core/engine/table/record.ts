@@ -18,6 +18,8 @@
  *   a collection   from the next multiple of 16: u8 zero, u8 bytes of the skeleton, u32 file,
  *                  u32 offset, the skeleton (../cold/stubs.ts)
  *
+ * The offset is a multiple of 8, and its low bits are marks (../cold/file-format.ts).
+ *
  * 1. The record omits the hash. It follows from the key, and the slot holds its upper half.
  * 2. In memory only. Snapshots have a layout of their own (docs/internals/formats/snapshot.md).
  * 3. Because a large value is aligned, a head of any size fits before it (large-records.ts).
@@ -57,6 +59,7 @@ export const valueStart = (keyEnd: number, valueBytes: number): number =>
 export const STUB = 0xc0_0000;
 export const PLACE_BYTES = 8;
 export const FILE_BITS = 0x3fff_ffff;
+export const MARK_BITS = 7;
 
 /** These two take the record at `at`, and cost less than `readRecord`. */
 export const isStub = (bytes: Uint8Array, at: number): boolean => bytes[at + 2]! << 16 >= STUB;
@@ -70,11 +73,13 @@ export const coldLength = (bytes: Uint8Array, valueAt: number, length: number): 
 export const stubValueStart = (keyEnd: number, isTyped: boolean): number =>
   isTyped ? ((keyEnd + UNIT_BYTES - 1) & -UNIT_BYTES) + 2 + PLACE_BYTES : keyEnd + PLACE_BYTES;
 
-/** These three take a stub that was read with HEAD_ONLY. */
+/** These four take a stub that was read with HEAD_ONLY. */
 export const fileOfStub = ({ bytes, valueAt }: RecordView): number =>
   getU32(bytes, valueAt - PLACE_BYTES) & FILE_BITS;
 export const offsetOfStub = ({ bytes, valueAt }: RecordView): number =>
-  getU32(bytes, valueAt - PLACE_BYTES + 4);
+  (getU32(bytes, valueAt - PLACE_BYTES + 4) & ~MARK_BITS) >>> 0;
+export const marksOfStub = ({ bytes, valueAt }: RecordView): number =>
+  bytes[valueAt - PLACE_BYTES + 4]! & MARK_BITS;
 export const skeletonBytesOf = ({ bytes, valueAt, isTyped }: RecordView): number =>
   isTyped ? bytes[valueAt - PLACE_BYTES - 1]! : 0;
 

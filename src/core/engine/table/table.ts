@@ -377,6 +377,9 @@ export class Table {
     const { signedLow, signedHigh } = this.elementOf(address);
     this.#digests[at]! += Math.imul(sign, signedLow);
     this.#digests[at + 1]! += Math.imul(sign, signedHigh);
+    // Each change of a record begins here, and ends its claim to a place in a value file.
+    const { copies } = this.slab.cold;
+    if (sign < 0 && this.#share.storedBytes >= copies.bytesMin) copies.forget(address);
   }
 
   /** Counts so much more towards the quota, while the stored bytes stay as they are. */

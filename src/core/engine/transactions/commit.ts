@@ -13,9 +13,11 @@ import {
   noteExpired,
   removeRecord,
   storeEdited,
+  storeExpiry,
   storeRecord,
   takeRecord,
 } from '../changes.ts';
+import { expiresWithoutValue } from '../cold/stubs.ts';
 import { select } from '../databases.ts';
 import { fitsEasily, judgeDraft, WRITTEN_PAGES_MIN } from '../quota/ceilings.ts';
 import { removalId } from '../removals.ts';
@@ -107,6 +109,7 @@ function prepareKeys(state: StoreState, draft: Draft): boolean {
  */
 function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
   const { origin, collection } = key;
+  if (key.isCold && keepsValue(state, key)) return false;
   if (key.exists && collection !== null) {
     collection.writeValue(key);
     return true;
@@ -122,6 +125,10 @@ function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
   }
   return origin !== key;
 }
+
+/** Whether the key has only a new expiry, which a stub can take and which watchers get without the value. */
+const keepsValue = ({ table }: StoreState, key: DraftKey): boolean =>
+  key.hasOnlyNewDeadline && expiresWithoutValue(table.level, key);
 
 /** Whether a key of the catalog is a held pop's. Such keys change often, and no feature needs to hear of that. */
 const isOfHeldPop = ({ key, keyAt }: DraftKey): boolean => key[keyAt] === HELD_MARK;
@@ -170,7 +177,8 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   }
   if (isStored && key.wasExpired) noteExpired(state, key);
   describeWrite(state, key);
-  if (key.origin === null) storeRecord(state);
+  if (key.hasOnlyNewDeadline && keepsValue(state, key)) storeExpiry(state, key);
+  else if (key.origin === null) storeRecord(state);
   else if (key.origin === key) storeEdited(state, state.table.address, key.edits);
   else {
     storeEdited(state, taken.get(key.origin)!, key.edits);

@@ -29,7 +29,7 @@ export class DraftKey {
   isInSlab = false;
   /** Its record is a stub, so `value` only counts as a region of the slab. It is a borrowed copy. */
   isCold = false;
-  /** Nothing is borrowed yet, and `value` has only a collection's skeleton. A changed key ignores it. */
+  /** Nothing is borrowed yet, and `value` has only a collection's skeleton. A new deadline leaves it so. */
   isUnread = false;
   /** The key whose record holds this large value. The commit reuses it for this key alone. */
   origin: DraftKey | null = null;

@@ -27,6 +27,7 @@ import {
   VALUE_BYTES_MAX,
 } from '../../types.ts';
 import { BorrowedValues } from '../cold/borrowed.ts';
+import { expiresWithoutValue } from '../cold/stubs.ts';
 import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
@@ -349,6 +350,8 @@ export class Draft {
   /** The key must exist. */
   setDeadline(key: DraftKey, deadline: number): void {
     const isSameValue = !key.isChanged || key.hasOnlyNewDeadline;
+    if (key.isUnread && !expiresWithoutValue(this.table.level, key))
+      this.borrowed.add(this.store.slab, key);
     key.deadline = deadline;
     this.#noteChange(key, true);
     key.hasOnlyNewDeadline = isSameValue;
@@ -426,6 +429,7 @@ export class Draft {
   }
 
   #discard(key: DraftKey): void {
+    key.isUnread = false;
     if (key.type !== TYPE.STRING || key.collection !== null) this.collections.discard(key);
   }
 
@@ -443,7 +447,7 @@ export class Draft {
   #noteChange(key: DraftKey, exists: boolean): void {
     this.notifier?.noteChange(key);
     const isString = key.type === TYPE.STRING;
-    const valueBytes = isString ? key.valueBytes : this.collections.of(key).bytes;
+    const valueBytes = isString ? key.valueBytes : this.collections.bytesOf(key);
     const logicalBytes = exists ? key.keyBytes + valueBytes + KEY_OVERHEAD_BYTES : 0;
     // A full quota must not keep an operator from changing users.
     if (key.database !== CATALOG) this.addedBytes += logicalBytes - key.logicalBytes;

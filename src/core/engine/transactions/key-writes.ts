@@ -186,10 +186,17 @@ const numberIn = ({ draft }: TxContext, key: DraftKey): Span =>
     ? spanOf(rangeOf(draft, key, 0, TEXT_BYTES_MAX + 1))
     : { source: key.value, at: key.valueAt, bytes: key.valueBytes };
 
+/** The length of the lowest integer. A longer value is refused unread. */
+const I64_BYTES_MAX = 20;
+
 function increment(context: TxContext, key: DraftKey): void {
-  const { command, rows } = context;
+  const { command, draft, rows } = context;
+  const isTooLong = lengthOf(key) > I64_BYTES_MAX;
+  if (key.isUnread && !isTooLong) draft.borrowed.add(draft.store.slab, key);
   const delta = { source: command.valueSource, at: command.valueAt, bytes: command.valueBytes };
-  const sum = addI64(key.exists ? numberIn(context, key) : null, delta);
+  const sum = isTooLong
+    ? 'not-an-integer'
+    : addI64(key.exists ? numberIn(context, key) : null, delta);
   if (sum === 'not-an-integer') rows.push(STATUS.NOT_AN_INTEGER, key.revision);
   else if (sum === 'out-of-range') rows.push(STATUS.OUT_OF_RANGE, key.revision);
   else setSum(context, key, sum);

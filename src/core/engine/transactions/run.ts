@@ -35,11 +35,10 @@ import { PHASE, RUN } from './progress.ts';
 
 const NONE = new Uint8Array(0);
 const PREFETCHED_STEPS_MIN = 4;
-/** 1 for the operations that never look at the value that a key has. */
+/** 1 for the operations that never look at the value that a key has, or only at one that is too short to be cold. */
 export const NEEDS_NO_VALUE = new Uint8Array(256);
-for (const operation of [TX.CHECK, TX.LENGTH, TX.TTL, TX.EXPIRE_TIME, TX.SET, TX.DELETE]) {
-  NEEDS_NO_VALUE[operation] = 1;
-}
+for (const name of ['CHECK', 'LENGTH', 'TTL', 'EXPIRE_TIME', 'SET', 'DELETE', 'INCREMENT'] as const)
+  NEEDS_NO_VALUE[TX[name]] = 1;
 
 /**
  * Starts the TRANSACTION or READ that `view` describes. The caller sets the times in
@@ -230,9 +229,12 @@ function runOnKey(context: TxContext): boolean {
   const { command, draft, rows } = context;
   const { bytes, keyAt, keyBytes, operation, condition } = command;
   const comparesValue = condition === CONDITION.EQUALS || condition === CONDITION.DIFFERS;
+  // These fetch what they need of the value themselves.
+  const mayNeedNone =
+    operation === TX.GET_RANGE || operation === TX.EXPIRE || operation === TX.PERSIST;
   const isHeadOnly =
     !comparesValue &&
-    (NEEDS_NO_VALUE[operation] === 1 || operation === TX.GET_RANGE || context.progress.isInPieces);
+    (NEEDS_NO_VALUE[operation] === 1 || mayNeedNone || context.progress.isInPieces);
   if (draft.borrowed.bytes > 0 && !context.progress.isWords) draft.trimBorrowed();
   const key = draft.find(bytes, keyAt, keyBytes, draft.database, isHeadOnly);
   if (!holds(context, key)) {

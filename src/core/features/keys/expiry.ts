@@ -48,20 +48,22 @@ const persist: Translate = ({ args, payload }) => {
   return COUNT;
 };
 
+const EXPIRY_ONLY = { changesExpiry: true };
+
 // biome-ignore format: a table
 export const EXPIRY_COMMANDS = translated('generic', SINCE.transactions, [
   ['EXPIRE key seconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.EX),
-    "Sets a key's time to live in seconds"],
+    "Sets a key's time to live in seconds", EXPIRY_ONLY],
   ['PEXPIRE key milliseconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.PX),
-    "Sets a key's time to live in milliseconds"],
+    "Sets a key's time to live in milliseconds", EXPIRY_ONLY],
   ['EXPIREAT key unix-seconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.EXAT),
-    "Sets a key's expiry in Unix seconds"],
+    "Sets a key's expiry in Unix seconds", EXPIRY_ONLY],
   ['PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.PXAT),
-    "Sets a key's expiry in Unix milliseconds"],
+    "Sets a key's expiry in Unix milliseconds", EXPIRY_ONLY],
   ['TTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EX), "Returns a key's time to live in seconds", NO_USE],
   ['PTTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.PX), "Returns a key's time to live in milliseconds", NO_USE],
   ['EXPIRETIME key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EXAT), "Returns a key's expiry in Unix seconds", NO_USE],
   ['PEXPIRETIME key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.PXAT),
     "Returns a key's expiry in Unix milliseconds", NO_USE],
-  ['PERSIST key', 2, CHANGES | SHALLOW, ONE_KEY, persist, "Removes a key's expiry"],
+  ['PERSIST key', 2, CHANGES | SHALLOW, ONE_KEY, persist, "Removes a key's expiry", EXPIRY_ONLY],
 ]);

@@ -27,11 +27,12 @@ export class ColdReplica {
   spill(meanwhile = () => {}): void {
     let batch = null as Batch | null;
     const batchOf = (): Batch => (batch ??= new Batch(this.cold.addFile(), 0));
-    gather(this.replica.state, batchOf, {
+    const { copies } = gather(this.replica.state, batchOf, {
       valueBytesMin: 32,
       bytesMax: 2 ** 40,
       visitsMax: 2 ** 30,
     });
+    this.replica.step({ kind: 'drop-copies', copies });
     if (batch === null) return;
     this.files.set(batch.file.name, batch.seal());
     meanwhile();

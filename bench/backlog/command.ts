@@ -3,7 +3,7 @@ import { defineBenchmark } from '../driver/benchmark.ts';
 import * as flag from '../driver/flags.ts';
 import { type Add, Figures } from './figures.ts';
 import { measureList, measureStrings } from './one-node.ts';
-import { measureBullMqRate, measureGets, measureListRate } from './rates.ts';
+import { measureBullMqRate, measureGets, measureListRate, measureUntouched } from './rates.ts';
 import { measureThreeNodes } from './three-nodes.ts';
 import { measureBackups, measureStandby } from './tools.ts';
 
@@ -14,6 +14,7 @@ const PARTS = [
   'bullmq-rate',
   'list-rate',
   'gets',
+  'untouched',
   'backups',
   'standby',
 ] as const;
@@ -27,7 +28,7 @@ const FLAGS = {
   bullmqMib: flag.integer('bullmq: the backlog, in jobs of 2 KiB', 3 * 1024),
   bullmqMemoryMib: flag.integer('bullmq: the memory limit of each node', 1024, MEMORY_RANGE),
   cacheMib: flag.integer('bullmq: the size of the cache', 128),
-  rateMib: flag.integer('bullmq-rate, list-rate, gets: the data', 256, [32, 16 * 1024]),
+  rateMib: flag.integer('bullmq-rate, list-rate, gets, untouched: the data', 256, [32, 16 * 1024]),
   toolsMib: flag.integer('backups, standby: the data, half in strings and half in a list', 2048),
   rounds: flag.rounds(3),
 };
@@ -43,6 +44,7 @@ export const benchmark = defineBenchmark(FLAGS, async (flags) => {
     'bullmq-rate': (add) => measureBullMqRate(rate, add),
     'list-rate': (add) => measureListRate(rate, add),
     gets: (add) => measureGets(rate, add),
+    untouched: (add) => measureUntouched(rate, add),
     backups: (add) => measureBackups(flags.toolsMib, add),
     standby: (add) => measureStandby(flags.toolsMib, add),
   };

@@ -6,7 +6,7 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { until } from '../../test/system/harness/cluster.ts';
 import { addressOf, connect, type Nodes, PATIENCE_MS } from '../driver/contestant.ts';
 import { cpuMicrosOf } from '../driver/processes.ts';
-import { median } from '../driver/rounds.ts';
+import { inTurns, median, ratioOf } from '../driver/rounds.ts';
 import { addJobs, JOB_BYTES, runJobs } from './bullmq.ts';
 import { type Add, MIB, secondsOf } from './figures.ts';
 import { dropCachedPages, filesOf, metricOf, startNodes } from './site.ts';
@@ -94,6 +94,32 @@ export function measureListRate(plan: RatePlan, add: Add): Promise<void> {
       check: (reply, number) => demandValue(reply, number, LIST_JOB_BYTES),
     });
   return compareDrains(plan, { jobs, least: 0.5, fill, drain }, add);
+}
+
+const PIPELINED = { keys: 10_000, count: 40_000, batch: 1000, roundsFactor: 7, warmUps: 4 };
+const PIPELINES = {
+  INCR: (key: number) => ['INCR', `counter:${key}`],
+  HSET: (key: number) => ['HSET', `hash:${key}`, 'field', 'value'],
+};
+
+/** Both nodes have the same strings, which the pipelines do not touch. */
+export async function measureUntouched({ dataMib, rounds }: RatePlan, add: Add): Promise<void> {
+  await using hot = await startNodes(memoryMibFor(dataMib));
+  await using cold = await startCold(dataMib);
+  for (const server of [hot, cold]) await writeStrings(server, (dataMib * MIB) / STRING_BYTES);
+  await untilCold(cold, dataMib);
+  const { keys, count, batch, roundsFactor, warmUps } = PIPELINED;
+  for (const [name, words] of Object.entries(PIPELINES)) {
+    const schedule = { rounds: roundsFactor * rounds, warmUps };
+    const [ofHot, ofCold] = await inTurns([hot, cold], schedule, async (server) => {
+      const before = cpuMicrosOf(server.pids[0]!);
+      await send(server, { count, batch, wordsOf: (number) => words(number % keys) });
+      return (cpuMicrosOf(server.pids[0]!) - before) / count;
+    });
+    add(`hot CPU µs for each ${name}`, median(ofHot!));
+    add(`cold ÷ hot CPU of ${name}`, ratioOf(ofCold!, ofHot!)!.median, { most: 1.05 });
+  }
+  if ((await metricOf(cold, 'apex_cold_reads_total')) > 0) throw new Error('a cold value was read');
 }
 
 /** Returns the milliseconds of each GET. They go one at a time, until `next` returns null. */

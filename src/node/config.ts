@@ -116,6 +116,8 @@ export interface NodeConfig extends RaftTuning {
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
   readonly regionBytes: number;
+  /** So many of a process's first writes as words or steps count as running in V8's interpreter (requests/estimate.ts). */
+  readonly uncompiledWrites: number;
   /** What the stores of all groups should keep in memory. Above it, old values leave for files. */
   readonly storeMemoryBytesMax: number;
   /** A shorter value always stays in memory. */
@@ -246,6 +248,7 @@ export const NODE_DEFAULTS = {
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,
+  uncompiledWrites: 0,
   storeMemoryBytesMax: Number.MAX_SAFE_INTEGER,
   coldValueBytesMin: 256,
   valueFileBytes: 64 * MIB,

@@ -65,6 +65,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     isHealingPaused: healing === 'paused',
     takesQuotaFromDisks: quota === undefined,
     memoryLimitBytes: limitBytes,
+    uncompiledWrites: 1024,
     storeMemoryBytesMax: flags.storeMemory ?? NODE_DEFAULTS.storeMemoryBytesMax,
     coldValueBytesMin: flags.coldValueMin ?? NODE_DEFAULTS.coldValueBytesMin,
     historyBytesMax:

@@ -79,6 +79,8 @@ const SCRIPT_WORDS_MAX = 16;
 const EDIT_WORK = 14 * WORK.KEY;
 /** EDIT_WORK slows a pipeline down, so it applies only if another client has sent a request within this time. */
 const SHARED_MS = 100;
+/** Until V8 has compiled the general way of a write, it takes about ten times as long. This lets about 50 share an entry. */
+const UNCOMPILED_WORK = 72 * WORK.KEY;
 /** The work for one byte of a JSON text with short strings and numbers. */
 const DOCUMENT_BYTE_WORK = 2 * WORK.STEP;
 
@@ -110,6 +112,10 @@ export function localWork(node: RequestsView, requests: RequestLane, row: number
   const isReport = isBlocking || isCall(requests.command[row]!);
   return isReport ? WORK.REPORT + LINE_WORK * node.connections.count : 0;
 }
+
+/** What one of a process's first writes counts more. Like EDIT_WORK, it applies only beside other clients. */
+export const uncompiledWork = ({ now, connections }: RequestsView): number =>
+  now - connections.intake.sharedAt > SHARED_MS ? 0 : UNCOMPILED_WORK;
 
 /** Each estimate also notes how large the request may leave its values. So ask only once. */
 export class Estimator {

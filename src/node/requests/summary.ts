@@ -50,7 +50,7 @@ import {
   VALUE_BYTES_MAX,
 } from '../../core/types.ts';
 import type { RequestBytes } from '../group-state/batch.ts';
-import { Estimator, localWork, SLOW_PATH_WORK } from './estimate.ts';
+import { Estimator, localWork, SLOW_PATH_WORK, uncompiledWork } from './estimate.ts';
 import { isGuessed } from './guesses.ts';
 import type { RequestsView } from './view.ts';
 
@@ -121,6 +121,8 @@ export class Summary {
   readonly #head = newCommandView();
   readonly #list = new ListReader(storeCommand);
   readonly #estimator = new Estimator();
+  /** The estimated writes as words or steps, up to `uncompiledWrites`. */
+  #writes = 0;
   #source: Uint8Array = NO_BYTES;
   #ring: Ring | null = null;
   #visitor: RequestVisitor | null = null;
@@ -173,7 +175,11 @@ export class Summary {
     const isOneOfList = operation === OPERATION.READ_COMMANDS && this.commands === 1;
     const lone = call.lone ?? (isOneOfList ? this.command : null);
     if (lone?.isPostponable === true) requests.flags[row]! |= POSTPONABLE;
-    const cost = base + SLOW_PATH_WORK + this.cost;
+    let cost = base + SLOW_PATH_WORK + this.cost;
+    if (this.#writes < node.config.uncompiledWrites && !isRead(operation)) {
+      this.#writes++;
+      cost += uncompiledWork(node);
+    }
     const { guessWork } = this;
     if (guessWork === 0 || isRead(operation)) return cost;
     return Math.max(cost, guessWork * this.#guessedBytes(call, bytes));

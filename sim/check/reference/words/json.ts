@@ -13,6 +13,7 @@ import { COMMAND, type Command, hasFlag } from '../../../../src/core/commands/ro
 import { RespWriter } from '../../../../src/core/commands/writer.ts';
 import { JSON_TYPE } from '../../../../src/core/features/json/document.ts';
 import { JSON_COMMANDS } from '../../../../src/core/features/json/table.ts';
+import { valueBytesMaxOf } from '../../../../src/core/settings.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { type Model, typeOf } from '../key-space.ts';
@@ -70,6 +71,7 @@ function keySpaceOf(draft: Draft, changes: Changes): KeySpace {
     anyKey: (args: Arguments, word: number) => args.text(word),
     remove: (key: string) => changes.set(key, null),
     level: draft.level,
+    valueBytesMax: valueBytesMaxOf(draft.settings),
     isDue: false,
     charge: () => true,
     spend() {},

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { checkWholeStore } from '../../apply/check.ts';
 import { bytesOf, Replica } from '../../apply/testing/fixture.ts';
 import { reply } from '../../apply/testing/fixture-words.ts';
+import { SINCE } from '../../capabilities.ts';
 import { LIST, SET } from '../../commands/value-types.ts';
 import { Draft } from '../transactions/draft.ts';
 import { DraftCollections } from './draft-collections.ts';
@@ -34,7 +35,7 @@ test('a write to a missing key that was read leaves the other missing keys empty
 });
 
 test('a missing key counts as opened once for each change of its type, as released levels require', () => {
-  const { state } = Replica.formed();
+  const { state } = Replica.formed({ featureLevel: SINCE.leanRemovals - 1 });
   const draft = new Draft(state.budget);
   draft.begin(state);
   const key = draft.find(bytesOf('a'), 0, 1, 0);

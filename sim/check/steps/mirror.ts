@@ -62,6 +62,8 @@ export interface Mirror {
   hurriesUntil: number;
   heartbeatDeadline: number;
   commitIndex: number;
+  /** Samples of the commit index, the oldest first. */
+  readonly commits: { readonly at: number; readonly index: number }[];
   appliedIndex: number;
   durableIndex: number;
   durableTicket: number;
@@ -146,6 +148,7 @@ export function newMirror(raft: RaftState): Mirror {
     hurriesUntil: 0,
     heartbeatDeadline: 0,
     commitIndex: 0,
+    commits: [],
     appliedIndex: 0,
     durableIndex: log.baseIndex + entriesOf(log).length,
     durableTicket: raft.durableTicket,

@@ -139,8 +139,18 @@ function checkLearnerRemoval(step: Step, change: Change, learner: Member): void 
   violate('liveness', `the new store of node ${learner.id} is removed although it responds`);
 }
 
-/** Allows for entries committed between two checks of which learners have caught up. */
+/** A replacement has caught up if it lacks only so many entries, or only those of the last `LAG_TIMEOUTS`. */
 const LAG_MAX = 100;
+const LAG_TIMEOUTS = 2;
+const SAMPLE_MS = 50;
+
+/** Keeps the commit index of `LAG_TIMEOUTS` ago as the first sample. */
+export function sampleCommits({ raft, before: { commits }, now }: Step): void {
+  if (now - (commits.at(-1)?.at ?? -SAMPLE_MS) < SAMPLE_MS) return;
+  commits.push({ at: now, index: raft.commitIndex });
+  const since = now - LAG_TIMEOUTS * raft.config.electionTimeoutMs;
+  while (commits.length > 1 && commits[1]!.at <= since) commits.shift();
+}
 
 function checkReplacement({ raft, before, now }: Step, member: Member, votes: boolean): void {
   const { voters, learners } = before.configuration;
@@ -153,8 +163,8 @@ function checkReplacement({ raft, before, now }: Step, member: Member, votes: bo
   if (silenceMs < SILENT_TIMEOUTS * raft.config.electionTimeoutMs) {
     violate('durable-quorum', `a store of node ${lost.id} is replaced although it responds`);
   }
-  const lag = before.commitIndex - (rowOf(member)?.matchIndex ?? 0);
-  if (!votes || lag <= Math.min(LAG_MAX, before.commitIndex - 1)) return;
+  const needed = Math.min(before.commitIndex - LAG_MAX, before.commits[0]?.index ?? 0);
+  if (!votes || (rowOf(member)?.matchIndex ?? 0) >= Math.max(1, needed)) return;
   violate('liveness', `the new store of node ${member.id} is promoted before it caught up`);
 }
 

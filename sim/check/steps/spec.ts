@@ -37,6 +37,7 @@ import {
   checkProposal,
   checkTransfer,
   checkTransferProgress,
+  sampleCommits,
 } from './proposals.ts';
 import { checkConnected, checkInstalled, checkSnapshotSent, checkTaken } from './snapshots.ts';
 import type { IsMovingAway, Step } from './step.ts';
@@ -107,6 +108,7 @@ export class StepSpec implements StepObserver {
     if (raft.leading !== null) checkLeading(step, event, before);
     else if (before.role === 'leader') checkStepDown(step, event, before);
     copy(before, raft);
+    sampleCommits(step);
     checkEligible(before, raft.config.self);
   }
 

@@ -21,7 +21,6 @@ import { ETCD_ERROR } from '../../etcd/errors.ts';
 import { ProtoReader } from '../../etcd/protobuf.ts';
 import { KIND, parseRequest } from '../../etcd/requests.ts';
 import { type Call, call, encode, put, range, remove, txn } from '../../etcd/testing/calls.ts';
-import { decodeMessage } from '../../protocol/grpc/objects.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { hasHistoryWork } from './compaction.ts';
 import { EtcdRead } from './read.ts';
@@ -77,6 +76,18 @@ function slice({ state: { budget } }: Replica, read: EtcdRead, work: number): bo
   expect(budget.spent).toBeLessThan(budget.limit + 50_000);
   budget.limit = Number.POSITIVE_INFINITY;
   return isDone;
+}
+
+/** The encoded fields, sorted by their tags. Those with one tag keep their order. */
+function fieldsIn(parts: Uint8Array[]): string[] {
+  const bytes = concatBytes(parts);
+  const reader = new ProtoReader().begin(bytes);
+  const fields: Uint8Array[] = [];
+  for (let from = 0; from < bytes.length && !reader.isBad; from = reader.at) {
+    reader.skip(reader.tag());
+    fields.push(bytes.subarray(from, reader.at));
+  }
+  return fields.sort((left, right) => left[0]! - right[0]!).map((field) => field.join());
 }
 
 function keysIn(parts: Uint8Array[]): number {
@@ -207,10 +218,7 @@ test('the rest of a large range is that of its revision, whatever is written and
       isDone = rest.step();
       replica.state.budget.limit = Number.POSITIVE_INFINITY;
     }
-    const [sent, expected] = [parts, whole.takeParts()].map((it) =>
-      decodeMessage('RangeResponse', concatBytes(it)),
-    );
-    expect(sent).toEqual(expected);
+    expect(fieldsIn(parts)).toEqual(fieldsIn(whole.takeParts()));
     expect([rest.error, rest.bytesLeft, space.keptRangeBytes]).toEqual([null, 0, 0]);
   }
   expect(copied).toBeGreaterThan(0);

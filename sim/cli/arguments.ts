@@ -88,6 +88,7 @@ interface Options {
   readonly nodes?: number;
   readonly groups?: number;
   readonly faults?: readonly string[];
+  readonly pieces?: boolean;
   readonly world: string;
   readonly mutant?: Mutant;
   readonly mutants?: readonly Mutant[];
@@ -116,7 +117,7 @@ export function parseRequest(args: readonly string[]): Request {
     nodes: options.nodes ?? null,
     groups: options.groups ?? null,
     faults: options.faults ?? null,
-    schedule: WHOLE_SCHEDULE,
+    schedule: options.pieces === true ? { ...WHOLE_SCHEDULE, hasPieces: true } : WHOLE_SCHEDULE,
   };
   checkSpec(spec);
   if (options.schedule !== undefined) return scheduleRequest(options.schedule, options);
@@ -157,6 +158,7 @@ function newProgram(write: (text: string) => void): Command {
     .option('--schedule <file>', 'run a schedule that --shrink saved', asSchedule)
     .option('--nodes <N>', 'number of nodes (members with --world swim)', asCount)
     .option('--groups <G>', 'groups with keys', asCount)
+    .option('--pieces', 'send and store values above 64 bytes in pieces, in every seed')
     .option('--faults <a,b>', 'only these classes of faults', (text) => text.split(','))
     .option(
       '--world <name>',

@@ -12,6 +12,7 @@ export function replayCommand(seed: string, spec: RunSpec, mutant: string | null
   if (spec.nodes !== null) flags.push(`--nodes ${spec.nodes}`);
   if (spec.groups !== null) flags.push(`--groups ${spec.groups}`);
   if (spec.faults !== null) flags.push(`--faults ${spec.faults.join()}`);
+  if (spec.schedule.hasPieces === true) flags.push('--pieces');
   if (mutant !== null) flags.push(`--mutant ${mutant}`);
   return `npm run sim -- ${flags.join(' ')}`;
 }

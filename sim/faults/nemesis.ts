@@ -247,6 +247,16 @@ export class Nemesis {
     });
   }
 
+  /** Crashes a node while the pieces of a request arrive. Returns whether it has. */
+  crashBetweenPieces(node: NodeId, stream: Stream): boolean {
+    const { world, config } = this.#options;
+    const isSpent = (this.#ordinals.get('piece-crash') ?? 0) >= (config.pieceCrashes ?? 0);
+    if (isSpent || this.isOver || world.elapsedMs() < this.#outageEndMs) return false;
+    const happens = this.happens('piece-crash');
+    if (happens) this.#crashOne(node, stream);
+    return happens;
+  }
+
   #crashOne(node: NodeId, stream: Stream, outageMs = 0): void {
     const { world, config } = this.#options;
     const process = world.process(node);

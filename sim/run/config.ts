@@ -90,6 +90,8 @@ export interface NemesisConfig {
   readonly standstillMs: number;
   /** The number of crashes during bootstrap. They ignore `graceMs`. */
   readonly birthCrashes: number;
+  /** The most crashes between two pieces of a request. seed-config.ts sets it. */
+  readonly pieceCrashes?: number;
 }
 
 export interface DenseConfig {
@@ -168,7 +170,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const keepsTrail = streams.stream('trail').permille(TRAIL_PERMILLE);
   const config: RunConfig = {
     dense: null,
-    workloads: WORKLOADS.filter((name) => name !== 'connections'),
+    workloads: WORKLOADS.filter((name) => name !== 'connections' && name !== 'pieces'),
     nodes: size,
     founders: null,
     zones: 0,
@@ -520,6 +522,7 @@ const SPAN_OF: Readonly<Record<NemesisFaultKind, keyof NemesisConfig>> = {
   'promise-crash': 'promisesPerCrash',
   'all-crash': 'allCrashMs',
   'birth-crash': 'birthCrashes',
+  'piece-crash': 'pieceCrashes',
   hunt: 'huntMs',
   eclipse: 'eclipseMs',
   pause: 'pauseMs',

@@ -165,6 +165,7 @@ class Run {
     });
     if (options.chronicle !== null) this.#cluster.recordTo(options.chronicle);
     if (options.raftTrace !== null) this.#cluster.traceRaft(options.raftTrace);
+    this.#workloads.pieces.crash = (node, stream) => this.#nemesis.crashBetweenPieces(node, stream);
     this.#cluster.onPromise = (node) => this.#nemesis.promised(node);
   }
 

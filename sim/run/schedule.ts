@@ -15,6 +15,8 @@ export interface Schedule {
   readonly keys: number | null;
   /** When faults end. */
   readonly safetyMs: number | null;
+  /** The run has `piece-threshold` 64 and the newest feature level, whatever its seed draws. */
+  readonly hasPieces?: true;
 }
 
 export const WHOLE_SCHEDULE: Schedule = {
@@ -31,11 +33,11 @@ export const isWholeSchedule = (schedule: Schedule): boolean =>
     (limit) => limit === null,
   );
 
-/** workloads.ts has their clients. Only dense seeds have the last. */
+/** workloads.ts has their clients. Only dense seeds have `connections`, and only seeds with a low `piece-threshold` the last. */
 // biome-ignore format: a list
 export const WORKLOADS = [
   'registers', 'locks', 'edge-cases', 'scripts', 'mixed', 'search', 'floods', 'pubsub', 'queues', 'settings',
-  'cache', 'watches', 'etcd', 'spanning', 'users', 'transactions', 'calls', 'closing', 'connections',
+  'cache', 'watches', 'etcd', 'spanning', 'users', 'transactions', 'calls', 'closing', 'connections', 'pieces',
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
@@ -43,6 +45,8 @@ export const NEMESIS_FAULT_KINDS = [
   'crash',
   'promise-crash',
   'all-crash',
+  // While the pieces of a request arrive.
+  'piece-crash',
   // While the cluster forms.
   'birth-crash',
   'hunt',

@@ -1,4 +1,5 @@
 /** The configuration of a seed's run: what its sort draws, without what a schedule has turned off. */
+import { FEATURE_LEVEL_MAX, SINCE } from '../../src/core/capabilities.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import { Streams } from '../world/streams.ts';
 import {
@@ -11,6 +12,8 @@ import {
 import { drawDenseConfig } from './dense.ts';
 
 const VALUE_FILES_PERMILLE = 600;
+const PIECES_PERMILLE = 0;
+const PIECE_CRASHES = 4;
 
 const defaultsOf = (...names: (keyof typeof NODE_DEFAULTS)[]): Partial<NodeKnobs> =>
   Object.fromEntries(names.map((name) => [name, NODE_DEFAULTS[name]]));
@@ -46,13 +49,30 @@ export function featuresOf({ node }: RunConfig): string[] {
 
 export function configOfSeed(seed: string, isDense: boolean, overrides: RunOverrides): RunConfig {
   const streams = new Streams(seed);
-  const drawn = isDense ? drawDenseConfig(seed, streams, overrides) : drawWide(streams, overrides);
+  const whole = isDense ? drawDenseConfig(seed, streams, overrides) : drawWide(streams, overrides);
+  const drawn = withPieces(whole, streams, overrides);
   const { off, clients } = overrides.schedule;
   const node = { ...drawn.node };
   for (const name of off) Object.assign(node, NODE_FEATURES[name]?.off);
   const isOn = (name: string): boolean =>
     !off.includes(name) && (name !== 'queues' || clients !== 0);
   return { ...drawn, node, workloads: drawn.workloads.filter(isOn) };
+}
+
+/** Some seeds of the newest level send and store all but the shortest values in pieces. */
+function withPieces(config: RunConfig, streams: Streams, overrides: RunOverrides): RunConfig {
+  const { node, nemesis, dense } = config;
+  const { hasPieces = false, off } = overrides.schedule;
+  const isDrawn = streams.stream('pieces').permille(PIECES_PERMILLE);
+  if (!hasPieces && !(isDrawn && node.settings.featureLevel >= SINCE.largeValues)) return config;
+  const named = { ...node.settings.named, pieceThreshold: 64 };
+  const isCalm = dense?.isCalm === true || overrides.faults !== null || off.includes('piece-crash');
+  return {
+    ...config,
+    node: { ...node, settings: { ...node.settings, featureLevel: FEATURE_LEVEL_MAX, named } },
+    nemesis: { ...nemesis, pieceCrashes: isCalm ? 0 : PIECE_CRASHES },
+    workloads: [...config.workloads, 'pieces'],
+  };
 }
 
 function drawWide(streams: Streams, overrides: RunOverrides): RunConfig {

@@ -19,6 +19,7 @@ import { TransactionClient } from '../workloads/native/transaction-client.ts';
 import { CacheClients } from '../workloads/redis/cache-clients.ts';
 import { ConnectionPairs } from '../workloads/redis/connection-pairs.ts';
 import { HeavyClients } from '../workloads/redis/heavy-clients.ts';
+import { PieceClients } from '../workloads/redis/piece-clients.ts';
 import { PubSubClients } from '../workloads/redis/pubsub-clients.ts';
 import { QueueClients } from '../workloads/redis/queue-clients.ts';
 import { RedisClient } from '../workloads/redis/redis-client.ts';
@@ -56,6 +57,7 @@ interface Clients {
 type Row = readonly [name: WorkloadName, clients: Clients, dense?: number, wide?: number];
 
 export class Workloads {
+  readonly pieces: PieceClients;
   readonly #scenario: Scenario;
   readonly #mixed: MixedFeatures;
   readonly #cache: CacheClients;
@@ -66,6 +68,7 @@ export class Workloads {
   constructor(scenario: Scenario) {
     const { cluster, workload } = scenario;
     this.#scenario = scenario;
+    this.pieces = new PieceClients(scenario);
     this.#mixed = new MixedFeatures(scenario);
     this.#cache = new CacheClients(scenario);
     this.#calls = new CallClient({
@@ -191,6 +194,7 @@ export class Workloads {
       ...transactions,
       ['calls', this.#calls, 6, this.#draw('calls', CALL_INTERVALS_MS)],
       ['connections', new ConnectionPairs(scenario)],
+      ['pieces', this.pieces, 4],
     ];
   }
 

@@ -478,13 +478,15 @@ function hasOnlyVoters({ outgoing, learners }: Configuration): boolean {
   return outgoing.length === 0 && learners.length === 0;
 }
 
+type LimitSettings = Pick<Settings, 'featureLevel' | 'named'>;
+
 /** The longest string that a client may write. */
-export function stringBytesMaxOf({ featureLevel, named }: Settings): number {
+export function stringBytesMaxOf({ featureLevel, named }: LimitSettings): number {
   return featureLevel < SINCE.largeValues ? VALUE_BYTES_MAX : named.protoMaxBulkLen;
 }
 
 /** The longest value of any other kind, such as a field's value, a JSON document or a script's argument. */
-export function valueBytesMaxOf(settings: Settings): number {
+export function valueBytesMaxOf(settings: LimitSettings): number {
   const share = Math.floor(settings.named.requestMemoryBytes / 4);
   return Math.min(stringBytesMaxOf(settings), Math.max(VALUE_BYTES_MAX, share));
 }

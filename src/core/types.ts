@@ -218,6 +218,8 @@ export const STATUS = {
    * names it. If the row's revision is 1, the node refuses the read as UNAVAILABLE instead.
    */
   VALUE_DAMAGED: 49,
+  /** Only between nodes: a staged word of the request is incomplete. The client's node refuses it as UNAVAILABLE. */
+  PIECES_MISSING: 50,
 } as const;
 
 export const DATABASES = 16;
@@ -228,6 +230,8 @@ export const SCRIPTS = 17;
 export const TRAIL_MARK = 0x40;
 /** The first byte, `!`, of the catalog's records of held pops (features/redelivery). */
 export const HELD_MARK = 0x21;
+/** The first byte, `#`, of the catalog's records of staged words (commands/pieces.ts). */
+export const STAGED_MARK = 0x23;
 /** The name of a held pop's first record is HELD_MARK and a ticket of 16 bytes. */
 export const HELD_NAME_BYTES = 17;
 /** Where that record's value has the number of elements, as a big-endian u32. The catalog's table sums them. */

@@ -59,6 +59,7 @@ import { ScriptCosts } from './requests/script-costs.ts';
 import { ServedStreams } from './requests/served-streams.ts';
 import { Summary } from './requests/summary.ts';
 import { PostponedReads } from './routing/postponed-reads.ts';
+import { stagerOf } from './routing/stager.ts';
 import { UserWatch } from './routing/users.ts';
 import { ScriptEffects } from './script-effects/state.ts';
 import { beginEffects } from './script-effects/step.ts';
@@ -161,6 +162,7 @@ export class Node implements NodeDriver {
           pubsub: pubSubServer(() => state),
           watching: watchingServer(() => state),
           crossings,
+          stager: stagerOf(() => state),
           ring: () => ({
             groups: (state.ring?.groups ?? 1) - 1,
             tagPatterns: state.ring?.tagPatterns ?? '',

@@ -32,6 +32,7 @@ const PAGES = [
   '../../workloads/etcd/connection.ts',
   '../../workloads/redis/pubsub-clients.ts',
   '../../workloads/redis/spanning-clients.ts',
+  '../../workloads/redis/piece-clients.ts',
   '../../run/cluster.ts',
   '../invariants/value-files.ts',
 ];

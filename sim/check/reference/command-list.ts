@@ -13,12 +13,14 @@ import { DATABASES, firstDeadlineOf, type Place, VALUE_BYTES_MAX } from './key-s
 import { NAMING_RIGHTS, RIGHTS } from './scripts/family.ts';
 import { countedIn } from './subscribers.ts';
 import { bigEndian } from './values.ts';
+import { isStagedKey, takeWords } from './words/pieces.ts';
 import { hold } from './words/redelivery.ts';
 import { encode, replyTo, rowOf } from './words/table.ts';
 
 const KEY_BYTES_MAX = 65_536;
 const OBSERVED = 1;
 const SUBSCRIBERS = 2;
+const STAGED = 3;
 /** Hits, misses and touched stand before the replies. */
 export const REPLIES_AT = 12;
 
@@ -115,14 +117,15 @@ export function commandListOf(payload: string, level: number): TextCommandList |
     conditions.length + commands.length > 0 &&
     conditions.every(isValidCondition) &&
     (level >= SINCE.fullerScripts || conditions.every(({ kind }) => kind !== SUBSCRIBERS)) &&
+    (level >= SINCE.largeValues || conditions.every(({ kind }) => kind !== STAGED)) &&
     commands.every((command) => isValidCommand(command, level));
   return isValid ? { rights, conditions, commands } : null;
 }
 
 const isValidCondition = ({ database, kind, revision, key }: Condition): boolean =>
   database < DATABASES &&
-  key.length <= KEY_BYTES_MAX &&
-  (kind === OBSERVED || kind === SUBSCRIBERS
+  (kind === STAGED ? isStagedKey(key) : key.length <= KEY_BYTES_MAX) &&
+  (kind === OBSERVED || kind === SUBSCRIBERS || kind === STAGED
     ? revision === 0n
     : kind === 0 && revision < 2n ** 53n);
 
@@ -165,9 +168,12 @@ export function runCommandList(
     const revision = draft.reportedRevision(conditions[failed]!, conditions[failed]!.revision);
     return answer(STATUS.CONDITION_FAILED, revision, bigEndian(failed, 4));
   }
-  const replies = commands.map(({ database, protocol, words }) => {
+  const lines = commands.map(({ words }) => [...words]);
+  const staged = conditions.findLast(({ kind }) => kind === STAGED);
+  if (staged && !takeWords(draft, staged.key, lines)) return answer(STATUS.PIECES_MISSING);
+  const replies = commands.map(({ database, protocol }, at) => {
     draft.database = database;
-    const reply = replyTo(draft, words, protocol);
+    const reply = replyTo(draft, lines[at]!, protocol);
     draft.skipsRest ||= draft.isStrict && reply.startsWith('-');
     return reply;
   });
@@ -178,7 +184,7 @@ export function runCommandList(
     (condition, at) =>
       condition.kind === OBSERVED && (revisions[at]! > 0 || draft.wasWritten(condition)),
   );
-  const only = commands.length === 1 ? commands[0]!.words : null;
+  const only = commands.length === 1 ? lines[0]! : null;
   const isHeld = ticketKey !== null && hold(draft, ticketKey, only, replies[0] ?? '');
   const value = bigEndian(Number(isTouched) + 2 * Number(isHeld), REPLIES_AT) + replies.join('');
   return answer(STATUS.VALUE, draft.isChanged ? draft.revision : 0, value);

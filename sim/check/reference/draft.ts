@@ -267,6 +267,18 @@ export class Draft {
     this.#store({ database, key }, { value, deadline, blockBytes });
   }
 
+  /** A part of an upload lies in blocks, however short it is. */
+  putPart(key: string, value: string, deadline: number): void {
+    let blockBytes = this.find(key, CATALOG)?.blockBytes ?? 0;
+    blockBytes ||= Math.min(4096, 2 ** Math.floor(Math.log2(this.settings.named.pieceThreshold)));
+    this.#store({ database: CATALOG, key }, { value, deadline, blockBytes });
+  }
+
+  /** The error with which the group refuses its clients' writes, or null. */
+  get fence(): 'RESTORING' | 'READ_ONLY' | null {
+    return this.#before.isRestoring ? 'RESTORING' : this.#before.refusesWrites ? 'READ_ONLY' : null;
+  }
+
   #store(
     { database, key }: Place,
     stored: Omit<StoredKey, 'revision'>,

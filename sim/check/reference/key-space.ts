@@ -160,6 +160,14 @@ export class KeySpace {
     return bytes;
   }
 
+  /** What the catalog counts beside staged words. The quota refuses no growth of that. */
+  get recordBytes(): number {
+    let bytes = 0;
+    for (const [key, stored] of this.#databases[CATALOG]!)
+      if (!key.startsWith('#')) bytes += this.#countedOf(CATALOG, key, stored);
+    return bytes;
+  }
+
   /** Null removes the key. Returns what it held before. `isExpiry`: its lease has expired. */
   set(database: number, key: string, stored: StoredKey | null, isExpiry = false): StoredKey | null {
     const keys = this.#databases[database]!;

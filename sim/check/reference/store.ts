@@ -348,7 +348,7 @@ export class ReferenceStore {
   #withinLimits(draft: Draft, run: () => Answer, growthRefusal: number | null = null): Answer {
     this.search.recount();
     const before = this.#keyBytes();
-    const catalogBefore = this.keys.bytesIn(CATALOG);
+    const catalogBefore = this.keys.recordBytes;
     const quotaBytes = limitOf(this);
     const bytesBefore = this.keys.logicalBytes;
     try {
@@ -359,8 +359,7 @@ export class ReferenceStore {
       const { libraryBytes } = draft.request;
       const added = this.#keyBytes() + libraryBytes - before;
       if (!draft.isChanged || draft.request.hasReturned) return result;
-      const bytes =
-        this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
+      const bytes = this.keys.logicalBytes - this.keys.recordBytes + catalogBefore + libraryBytes;
       if (added > 0) {
         const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
         if (growthRefusal !== null && added > diskMargin) throw new Stopped(growthRefusal);
@@ -400,11 +399,12 @@ export class ReferenceStore {
     if (featureLevel < SINCE.wholeCopies || !(this.isRestoring || isFollowing(this.keys)))
       return null;
     const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
-    return quotaBytes + 3 * margin + this.etcd.excessBytes - this.#keyBytes();
+    const stagedBytes = this.keys.bytesIn(CATALOG) - this.keys.recordBytes;
+    return quotaBytes + 3 * margin + this.etcd.excessBytes - this.#keyBytes() + stagedBytes;
   }
 
   #keyBytes(): number {
-    return this.keys.logicalBytes - this.keys.bytesIn(SCRIPTS) - this.keys.bytesIn(CATALOG);
+    return this.keys.logicalBytes - this.keys.bytesIn(SCRIPTS) - this.keys.recordBytes;
   }
 
   #removeIfExpired(command: TextCommand): void {

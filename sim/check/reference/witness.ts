@@ -17,7 +17,7 @@ import { APPLY_ERRORS } from '../../../src/core/etcd/command.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
-import { PAGES, STATUS } from '../../../src/core/types.ts';
+import { CATALOG, PAGES, STATUS } from '../../../src/core/types.ts';
 
 import { snowball } from '../../../src/stemmers/snowball.ts';
 import { SIMULATED_SCRIPTS } from '../../world/scripts.ts';
@@ -115,7 +115,8 @@ export class Witness {
 
   #probe(reference: ReferenceStore): void {
     for (const [stored, place] of [...reference.keys.collections, ...reference.keys.longStrings]) {
-      if (this.#probed.has(stored)) continue;
+      // No command reads a staged word. The key that gets it is probed.
+      if (this.#probed.has(stored) || place.database === CATALOG) continue;
       this.#probed.add(stored);
       const what = elementDifference(this.#state, reference, place);
       if (what !== null) violate('state-machine-safety', `${showPlace(place)} ${what}`);

@@ -21,6 +21,7 @@ import { JSON_FEATURE } from '../features/json/feature.ts';
 import { KEYS_FEATURE } from '../features/keys/feature.ts';
 import { LEASES_FEATURE } from '../features/leases/feature.ts';
 import { LISTS_FEATURE } from '../features/lists/feature.ts';
+import { PIECES_FEATURE } from '../features/pieces/feature.ts';
 import { PUBSUB_FEATURE } from '../features/pubsub/feature.ts';
 import { RANGES_FEATURE } from '../features/ranges/feature.ts';
 import { REDELIVERY_FEATURE } from '../features/redelivery/feature.ts';
@@ -61,6 +62,7 @@ export const FEATURES: readonly Feature[] = [
   SETTINGS_FEATURE,
   EVICTION_FEATURE,
   SCRIPTS_FEATURE,
+  PIECES_FEATURE,
 ];
 
 export const DATA_TYPES: readonly DataType[] = FEATURES.flatMap(({ types = [] }) => types);

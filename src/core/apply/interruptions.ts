@@ -50,6 +50,7 @@ function dropRequest(state: StoreState): void {
   progress.isInStep = false;
   progress.reply = null;
   progress.job = null;
+  progress.staged = null;
   clearList(progress.observed);
   context.listing = null;
   call.isInScript = false;

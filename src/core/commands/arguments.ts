@@ -35,7 +35,7 @@ export class Arguments {
 
   /** `words`: how many will probably follow. */
   begin(source: Uint8Array, words = 0): void {
-    if (source !== this.source) this.#use(source);
+    if (source !== this.source) this.use(source);
     this.count = 0;
     const isTooLong = this.at.length > Math.max(WORDS_KEPT_MAX, 2 * words);
     if (isTooLong || words > this.at.length) this.#resize(Math.max(WORDS_FIRST, words));
@@ -115,7 +115,8 @@ export class Arguments {
     return parseClampedI64(this.source, at, at + this.bytes[word]!);
   }
 
-  #use(source: Uint8Array): void {
+  /** Makes the words' offsets refer to other bytes. */
+  use(source: Uint8Array): void {
     const spans = this.#spans;
     this.source = source;
     for (let word = 0; word < spans.length; word++) spans[word]!.source = source;

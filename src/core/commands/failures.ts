@@ -72,6 +72,7 @@ export const refusalText = (code: ErrorCode): string =>
 /** The error code of each failure status. Most share their names. */
 const STATUS_CODES: readonly (ErrorCode | null)[] = Array.from({ length: 256 }, (_, status) => {
   if (status === STATUS.RESULTS_FULL) return 'OVERLOADED';
+  if (status === STATUS.PIECES_MISSING) return 'UNAVAILABLE';
   const name = Object.entries(STATUS).find(([, value]) => value === status)?.[0] ?? '';
   return status >= STATUS.CONDITION_FAILED && isErrorCode(name) ? name : null;
 });

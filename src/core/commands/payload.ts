@@ -13,8 +13,11 @@ import { copyBytes } from '../../base/copy.ts';
 import { Arguments, latin1Bytes } from './arguments.ts';
 
 export const LIST_HEAD_BYTES = 12;
-/** SUBSCRIBERS always holds. Its key has counts for the request's scripts (subscriber-counts.ts). */
-export const CONDITION_KIND = { REVISION: 0, OBSERVED: 1, SUBSCRIBERS: 2 } as const;
+/**
+ * SUBSCRIBERS always holds. Its key has counts for the request's scripts (subscriber-counts.ts). STAGED holds if the
+ * store has the words that its key lists (pieces.ts).
+ */
+export const CONDITION_KIND = { REVISION: 0, OBSERVED: 1, SUBSCRIBERS: 2, STAGED: 3 } as const;
 
 export const CONDITION_BYTES = 16;
 export const COMMAND_BYTES = 8;

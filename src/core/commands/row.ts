@@ -530,6 +530,6 @@ export function someKey(
  * them close a cluster to its clients, so no list for users has them.
  */
 const INTERNAL =
-  /^(backup|follow|etcdauth|crossslot|eviction|redeliver)\||^(audit\|deleting|function\|(adopt|offer)|groups\|place|member\|forget|script\|keep|settings\|set|xidmprestore)$/;
+  /^(backup|follow|etcdauth|crossslot|eviction|redeliver)\||^(audit\|deleting|function\|(adopt|offer)|groups\|place|member\|forget|pieces\|(add|drop)|script\|keep|settings\|set|xidmprestore)$/;
 
 export const isInternal = ({ name }: { readonly name: string }): boolean => INTERNAL.test(name);

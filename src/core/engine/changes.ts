@@ -190,7 +190,7 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
   const { table, slab } = state;
   state.budget.spent += WORK.KEY;
   if (kind === CHANGE.EXPIRE) {
-    state.expiredKeys++;
+    if (table.database < DATABASES) state.expiredKeys++;
     dropStoredTrees(state);
   }
   const bytes = slab.bytesAt(table.address);

@@ -26,8 +26,9 @@ export function pushCall(login: Login, out: ProtocolOut): void {
   const fault = list.validate(frame.source, frame.valueAt, end, out.call.server.offeredLevel());
   const isWrite = (list.flags & COMMAND.WRITES) !== 0;
   const isReadOnly = frame.command === REQUEST.READ_CALL || (frame.flags & FLAG.STALE) !== 0;
-  // Only a node may say what the caller's rights are, set a bit of `asks`, or count subscribers.
-  const isOfNode = list.rightsBytes > 0 || list.asksForReadKeys || list.isNoTouch || list.hasCounts;
+  // Only a node may say what the caller's rights are, set a bit of `asks`, count subscribers or stage words.
+  const isOfNode =
+    list.rightsBytes > 0 || list.asksForReadKeys || list.isNoTouch || list.hasNodeCondition;
   if (fault === 'UNKNOWN_COMMAND') {
     const answer = answerLocally(login, out);
     if (typeof answer === 'string') requests.pushError(login.connection, frame, answer);

@@ -23,7 +23,7 @@ import { isResumable } from '../../core/protocol/state.ts';
 import { commandRow } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
-import { isRead } from '../../core/types.ts';
+import { isRead, STATUS } from '../../core/types.ts';
 import type { AccessPort, CloseCause } from '../../ports/access.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
@@ -57,6 +57,11 @@ import { WorkerHosts } from './worker-hosts.ts';
 
 /** A stopping node closes a connection that has all its replies and is idle for this long. */
 const IDLE_MS = 100;
+
+const PIECES_MISSING = {
+  code: 'UNAVAILABLE',
+  detail: 'pieces of a long value were lost or have expired',
+} as const;
 
 const PUSHED_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -187,6 +192,7 @@ export class Connections {
       this.#local.pubsub.leave(resp);
       this.#local.watching.leave(resp);
       resp.waiting?.review();
+      resp.uploads?.close();
     }
     this.#rows.delete(id);
   }
@@ -329,6 +335,7 @@ export class Connections {
 
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
     const connection = this.find(id);
+    if (lane.status[row] === STATUS.PIECES_MISSING) this.refuse(id, slot, PIECES_MISSING);
     if (connection?.slots.complete(slot, lane, row) !== true) return;
     connection.receipts?.completed(slot, lane, row);
     this.markDirty(connection);

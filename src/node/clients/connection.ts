@@ -126,7 +126,7 @@ export function noteHeard(connection: Connection, now: Millis): void {
   const { slots, protocol } = connection;
   connection.firstSlotHeard = slots.tail;
   // A client that has all its replies begins a new pipeline (retry-words.ts, rule 5).
-  const isAnswered = slots.head >= connection.requests;
+  const isAnswered = slots.head >= connection.requests && !protocol.resp?.long;
   if (isAnswered && protocol.tail.used + protocol.backlog.length === 0) slots.possibleWrites = 0;
 }
 

@@ -180,7 +180,10 @@ export class ReplyWriter {
     const before = arena.pendingBytes;
     const reply = slots.reply[at]!;
     slots.reply[at] = null;
-    if (slots.state[at] === SLOT.RESULT) {
+    const cause = connection.protocol.resp!.uploads?.noteAnswer(reply, errorOf(slots, at)) ?? null;
+    if (cause === 'piece') return;
+    if (cause !== null) answers.failure(cause);
+    else if (slots.state[at] === SLOT.RESULT) {
       answers.result(reply, slots.command[at]!, slots.lane[at]!, slots.row[at]!);
       this.#note(slots, at);
     } else if (slots.state[at] === SLOT.LOCAL) answers.local(reply);
@@ -314,6 +317,11 @@ export class ReplyWriter {
       writeWelcome(this.#writer, seq, { features, server: this.#local.server, ...ring });
     }
   }
+}
+
+function errorOf(slots: Slots, at: number): string | null {
+  if (slots.state[at] === SLOT.RESULT) return resultError(slots, at);
+  return slots.state[at] === SLOT.FAILED ? slots.failure[at]!.code : null;
 }
 
 /** Whether a Redis client's result is large, and writing its reply would do nothing but copy it. */

@@ -47,7 +47,7 @@ export function hasUnseenInput(
 ): boolean | 'wait' {
   if (isClosing) return false;
   if (protocol.tail.used + protocol.backlog.length > 0 || isPaused) return true;
-  if (protocol.resp?.postponed) return true;
+  if (protocol.resp?.postponed || protocol.resp?.long) return true;
   if (isHalfClosed || now - heardAt >= SILENCE_MS) return false;
   return slot < firstSlotHeard || 'wait';
 }

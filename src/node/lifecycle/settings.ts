@@ -44,6 +44,9 @@ export function applySettings(node: LifecycleView): void {
     const { named } = settings;
     node.connections.admission.clientsMax = named.maxclients;
     node.connections.out.messageBytesMax = named.etcdRequestBytesMax + MESSAGE_OVERHEAD_BYTES;
+    const { call } = node.connections.out;
+    call.named = named;
+    call.wholeBytesMax = Math.min(named.pieceThreshold, named.protoMaxBulkLen);
     node.summary.guessWork = guessWorkOf(settings, node.config.limits);
     node.compactsEtcd = named.etcdHistoryAgeMs > 0 || named.etcdHistoryRevisions > 0;
   }

@@ -204,6 +204,13 @@ export class Summary {
     return this;
   }
 
+  /** Fills the fields of a ring for one command that is not encoded yet. */
+  readCommand(command: Command, args: Arguments, ring: Ring): this {
+    this.#begin(ring);
+    this.#noteCommand(command, args);
+    return this;
+  }
+
   /** After `read`: whether the request only removes data. It parses a request of etcd's API, so ask only when the answer matters. */
   onlyFrees(): boolean {
     const { operation, valueAt, valueBytes } = this.#head;

@@ -28,7 +28,9 @@ export function refusalOf(keys: KeySpace, commands: readonly (readonly string[])
   )
     return null;
   if (!has('BACKUP'))
-    return attempt === null || has('ACL', 'MEMBER', 'GROUPS', 'SETTINGS') ? null : STATUS.RESTORING;
+    return attempt === null || has('ACL', 'MEMBER', 'GROUPS', 'SETTINGS', 'PIECES')
+      ? null
+      : STATUS.RESTORING;
   const [name, verb, , own] = commands[0]!;
   if (/^BACKUP (FILL|ETCD\w+)$/.test(upper(`${name} ${verb}`)))
     return own === attempt ? null : STATUS.RESTORING;

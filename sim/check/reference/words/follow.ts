@@ -48,7 +48,7 @@ export function fenceRefusalOf(
     return leads || commands.length === 1 ? null : STATUS.MALFORMED;
   }
   if (isFollowing(keys, 'etcd') && has('BACKUP')) return STATUS.READ_ONLY;
-  if (!refusesWrites(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS', 'SETTINGS'))
+  if (!refusesWrites(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS', 'SETTINGS', 'PIECES'))
     return null;
   if (commands.some((words) => upper(words.slice(0, 2).join(' ')) === 'AUDIT NOTE')) return null;
   return commands.some(mayWrite) ? STATUS.READ_ONLY : null;

@@ -32,6 +32,7 @@ import { LEASE_ROWS, SKIPPED } from './leases.ts';
 import { LIST_ROWS } from './lists.ts';
 import { MEMBER_ROWS } from './members.ts';
 import { NOTIFICATION_ROWS } from './notifications.ts';
+import { PIECES_ROWS } from './pieces.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { QUERY_ROWS } from './queries.ts';
 import { RANGE_ROWS } from './ranges.ts';
@@ -101,6 +102,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...BACKUP_ROWS,
     ...FOLLOW_ROWS,
     ...REDELIVERY_ROWS,
+    ...PIECES_ROWS,
     ...AUDIT_ROWS,
     ...NOTIFICATION_ROWS,
     ...EVICTION_ROWS,

@@ -2,7 +2,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { getU16, getU32 } from '../../../base/bytes.ts';
-import { DATABASES, PAGES } from '../../types.ts';
+import { CATALOG, DATABASES, PAGES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import { recordsOf } from '../stored-records.ts';
 import { TableIterator } from '../table/iterator.ts';
@@ -40,6 +40,7 @@ export function checkTrees({ pages, tables, hooks }: StoreState): void {
     checkRoots(pages, names, new Set([names]));
     left.push(names);
   }
+  left.push(...rootsIn(tables.find(({ database }) => database === CATALOG)));
   const seen = [META_ID];
   while (left.length > 0) {
     const id = left.pop()!;

@@ -4,7 +4,7 @@
  * 1. The meta page has a stack of pages to free. Freeing one pushes its children. A full stack
  *    moves into a page of its own, whose id is then the only one on it.
  * 2. The roots of each database form a list. So a flush pushes only the first root, and freeing a
- *    root pushes the next.
+ *    root pushes the next. The catalog is never flushed, so its roots are in no list.
  *
  *   meta page   2 u16 ids on the stack · 4 u32 next id · 8 u32 root of the indexed names
  *               12 u32 root of the derived data · 16 u32 first root of each database · 80 ids
@@ -65,6 +65,7 @@ export function setDerivedRoot(pages: Pages, root: number): void {
 }
 
 export function linkRoot(pages: Pages, root: number, database: number): void {
+  if (database >= DATABASES) return;
   const meta = pages.meta();
   const first = readField(pages, meta, ROOTS_AT + 4 * database);
   if (first !== 0) writeField(pages, pages.addressOf(first), PAGE.PREVIOUS, root);
@@ -73,6 +74,7 @@ export function linkRoot(pages: Pages, root: number, database: number): void {
 }
 
 export function unlinkRoot(pages: Pages, root: number, database: number): void {
+  if (database >= DATABASES) return;
   const address = pages.addressOf(root);
   const previous = readField(pages, address, PAGE.PREVIOUS);
   const next = readField(pages, address, PAGE.NEXT);

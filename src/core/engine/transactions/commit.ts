@@ -4,7 +4,7 @@ import { WORK } from '../../budget/budget.ts';
 import { TYPE } from '../../commands/collection.ts';
 import { COMMAND } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
-import { CATALOG, DATABASES, HELD_MARK, STATUS } from '../../types.ts';
+import { CATALOG, DATABASES, HELD_MARK, STAGED_MARK, STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
 import {
   flushTable,
@@ -130,15 +130,16 @@ function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
 const keepsValue = ({ table }: StoreState, key: DraftKey): boolean =>
   key.hasOnlyNewDeadline && expiresWithoutValue(table.level, key);
 
-/** Whether a key of the catalog is a held pop's. Such keys change often, and no feature needs to hear of that. */
-const isOfHeldPop = ({ key, keyAt }: DraftKey): boolean => key[keyAt] === HELD_MARK;
+/** Whether a key of the catalog is a held pop's or a staged word's. Such keys change often, and no feature needs to hear of that. */
+const isTransient = ({ key, keyAt }: DraftKey): boolean =>
+  key[keyAt] === HELD_MARK || key[keyAt] === STAGED_MARK;
 
 function commitKeys(state: StoreState, draft: Draft): boolean {
   if (draft.committedCount === 0) flushTables(state, draft);
   while (draft.committedCount < draft.changedCount) {
     const key = draft.changed[draft.committedCount++]!;
     commitKey(state, draft, key);
-    if (key.database === CATALOG && !isOfHeldPop(key)) state.hooks.catalogChanged?.(state);
+    if (key.database === CATALOG && !isTransient(key)) state.hooks.catalogChanged?.(state);
     if (state.budget.isSpent) break;
   }
   return draft.committedCount === draft.changedCount;
@@ -159,7 +160,7 @@ function flushTables(state: StoreState, draft: Draft): void {
 
 function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   select(state, key.database);
-  if (key.database === CATALOG && !isOfHeldPop(key)) state.catalogChanges++;
+  if (key.database === CATALOG && !isTransient(key)) state.catalogChanges++;
   const isStored = state.table.locateHashed(key);
   if (!key.exists) {
     if (isStored) removeRecord(state, key.wasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);

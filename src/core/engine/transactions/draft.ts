@@ -22,6 +22,7 @@ import {
   DATABASES,
   KEY_OVERHEAD_BYTES,
   type Settings,
+  STAGED_MARK,
   STORED_KEY_BYTES_MAX,
   TABLES,
   VALUE_BYTES_MAX,
@@ -450,7 +451,8 @@ export class Draft {
     const valueBytes = isString ? key.valueBytes : this.collections.bytesOf(key);
     const logicalBytes = exists ? key.keyBytes + valueBytes + KEY_OVERHEAD_BYTES : 0;
     // A full quota must not keep an operator from changing users.
-    if (key.database !== CATALOG) this.addedBytes += logicalBytes - key.logicalBytes;
+    if (key.database !== CATALOG || key.key[key.keyAt] === STAGED_MARK)
+      this.addedBytes += logicalBytes - key.logicalBytes;
     this.#addedKeys[key.database]! += Number(exists) - Number(key.exists);
     if (exists && isString) this.workBytes += valueBytes;
     if (key.keyBytes > STORED_KEY_BYTES_MAX || (isString && valueBytes > VALUE_BYTES_MAX)) {

@@ -24,6 +24,7 @@ import {
   isLong,
   lengthOf,
   rangeOf,
+  setBlocks,
   setString,
   writeAt,
 } from './draft-values.ts';
@@ -81,7 +82,10 @@ function set(context: TxContext, key: DraftKey): void {
   const isKept = command.expiry === EXPIRY.KEEP;
   const deadline = isKept ? NO_DEADLINE : deadlineOf(context);
   if (deadline > draft.logTime) {
-    setString(draft, key, command.valueSource, command.valueAt, command.valueBytes);
+    const { valueSource, valueAt, valueBytes } = command;
+    const staged = context.progress.staged?.stringAt(valueSource, valueAt, valueBytes) ?? null;
+    if (staged === null) setString(draft, key, valueSource, valueAt, valueBytes);
+    else setBlocks(draft, key, draft.collections.of(staged));
     if (!isKept) key.deadline = deadline;
     rows.push(STATUS.OK, draft.revision);
   } else if (key.exists) {

@@ -15,6 +15,7 @@ import {
   CONDITION_KIND,
   LIST_HEAD_BYTES,
 } from '../../commands/payload.ts';
+import { STAGED_WORD, UPLOAD } from '../../commands/pieces.ts';
 import { COMMAND, type Command } from '../../commands/row.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../types.ts';
 
@@ -50,8 +51,8 @@ export class ListReader {
   isNoTouch = false;
   /** After `validate`: its only command names a key above the limit, which must exist. */
   hasLongKey = false;
-  /** After `validate`: it brings the numbers of subscribers. */
-  hasCounts = false;
+  /** After `validate`: it has a condition that only a node may send, SUBSCRIBERS or STAGED. */
+  hasNodeCondition = false;
   #at = 0;
   #end = 0;
   /** The last command that was validated, and the one that `args` holds after `restart`. */
@@ -75,6 +76,20 @@ export class ListReader {
     this.#only = null;
   }
 
+  /** Another reader, which stands at the same place. */
+  fork(): ListReader {
+    const fork = new ListReader(this.#find);
+    fork.bytes = this.bytes;
+    fork.commands = this.commands;
+    fork.#at = this.#at;
+    fork.#end = this.#end;
+    return fork;
+  }
+
+  get bytesLeft(): number {
+    return this.#end - this.#at;
+  }
+
   /** Drops the references to the payload. */
   end(): void {
     this.bytes = NONE;
@@ -92,7 +107,7 @@ export class ListReader {
     this.keyAt = at + CONDITION_BYTES;
     this.keyBytes = Math.min(getU32BE(bytes, at + 12), spare + 1);
     this.#at = this.keyAt + this.keyBytes;
-    const isOther = this.kind <= CONDITION_KIND.SUBSCRIBERS && this.revision === 0;
+    const isOther = this.kind <= CONDITION_KIND.STAGED && this.revision === 0;
     return this.keyBytes <= spare && (isOther || this.kind === CONDITION_KIND.REVISION);
   }
 
@@ -202,7 +217,7 @@ export class ListReader {
     if (decoded === null || decoded.level > levelMax) return 'MALFORMED';
     this.rights = decoded.rights;
     this.flags = 0;
-    this.hasCounts = false;
+    this.hasNodeCondition = false;
     this.level = decoded.level;
     this.isNoTouch = false;
     this.asksForReadKeys = false;
@@ -212,9 +227,14 @@ export class ListReader {
       if (this.kind === CONDITION_KIND.SUBSCRIBERS) {
         if (levelMax < SINCE.fullerScripts) return 'MALFORMED';
         this.level = Math.max(this.level, SINCE.fullerScripts);
-        this.hasCounts = true;
+        this.hasNodeCondition = true;
       }
-      if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
+      if (this.kind === CONDITION_KIND.STAGED) {
+        const words = (this.keyBytes - UPLOAD.BYTES) / STAGED_WORD.BYTES;
+        if (levelMax < SINCE.largeValues || words < 1 || words % 1 !== 0) return 'MALFORMED';
+        this.level = Math.max(this.level, SINCE.largeValues);
+        this.hasNodeCondition = true;
+      } else if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
     }
     const { args } = this;
     for (let left = this.commands; left > 0; left--) {

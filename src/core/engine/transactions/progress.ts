@@ -4,6 +4,7 @@ import type { Job } from '../../budget/job.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command } from '../../commands/row.ts';
 import type { DraftKey } from './draft-key.ts';
+import type { StagedWords } from './staged-words.ts';
 
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, OPERATION: 3, DERIVE: 4 } as const;
 
@@ -58,6 +59,8 @@ export class Progress {
   command: Command | null = null;
   /** The bytes of the request's condition SUBSCRIBERS. Null: it has none. */
   subscribers: Uint8Array | null = null;
+  /** Null: the request has no condition STAGED. */
+  staged: StagedWords | null = null;
   readonly observed: DraftKey[] = [];
   /** Where the request's ticket starts, or 0, and whether the store holds its pop (`Pops` in roles.ts). */
   ticketAt = 0;
@@ -74,6 +77,7 @@ export class Progress {
     this.onlyFrees = isWords;
     this.command = null;
     this.subscribers = null;
+    this.staged = null;
     this.stop = RUN.DONE;
     this.ticketAt = 0;
     this.isHeld = false;

@@ -37,6 +37,7 @@ import {
   runSteps,
   updateDerived,
 } from './run.ts';
+import { StagedWords } from './staged-words.ts';
 
 const NONE = new Uint8Array(0);
 const MINUS = 0x2d;
@@ -131,6 +132,7 @@ export function continueWords(state: StoreState, lane: ResultLane): void {
   progress.reply = null;
   progress.job = null;
   progress.subscribers = null;
+  progress.staged = null;
   clearList(progress.observed);
   endDraft(context, lane);
   context.call.end();
@@ -149,6 +151,11 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
       progress.subscribers = list.bytes.subarray(list.keyAt, list.keyAt + list.keyBytes);
       continue;
     }
+    if (list.kind === CONDITION_KIND.STAGED) {
+      const key = list.bytes.subarray(list.keyAt, list.keyAt + list.keyBytes);
+      progress.staged = new StagedWords(draft, key);
+      continue;
+    }
     const key = draft.find(list.bytes, list.keyAt, list.keyBytes, list.database, HEAD_ONLY);
     if (list.kind === CONDITION_KIND.OBSERVED) {
       key.isObserved = true;
@@ -157,6 +164,9 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
       return pushFailedCondition(context, reportedRevision(state, key, list.revision), lane);
     }
   }
+  const words = progress.staged?.gather(list) ?? 'done';
+  if (words === 'missing') lane.push(STATUS.PIECES_MISSING, 0, NONE, 0, 0);
+  if (words !== 'done') return words === 'missing';
   if (progress.phase !== PHASE.COMMIT) {
     let run = progress.phase === PHASE.DERIVE ? RUN.DONE : runCommands(context);
     if (run === RUN.PAUSED) return false;
@@ -213,7 +223,8 @@ function runCommands(context: TxContext): number {
       if (budget.isSpent) return RUN.PAUSED;
       progress.replyAt = out.arena.used - out.arena.start;
       beginCommand(context);
-      if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
+      const stepBytesMax = TX_BYTES_MAX + (progress.staged?.buffer.length ?? 0);
+      if (call.payload.used > stepBytesMax) return RUN.TOO_LARGE;
     }
     if (progress.job !== null && progress.job.next().done !== true) {
       if (progress.stop !== RUN.DONE) return progress.stop;
@@ -239,6 +250,7 @@ function runCommands(context: TxContext): number {
     }
     progress.commandsLeft--;
   }
+  progress.staged?.removeRest();
   if (call.readKeys === null) return RUN.DONE;
   call.readKeys.write(out);
   return out.arena.pendingBytes > TX_RESULT_BYTES_MAX ? RUN.TOO_LARGE : RUN.DONE;
@@ -264,6 +276,7 @@ export function beginCommand(context: TxContext): void {
   const { list, call, draft, progress, budget } = context;
   const { out } = call;
   const command = list.next();
+  progress.staged?.replace(list.args);
   draft.database = list.database;
   draft.isUsing = list.isNoTouch ? command.touches : command.isUse;
   draft.notifier?.beginCommand(command.events, list.args);

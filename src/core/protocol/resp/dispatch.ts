@@ -86,7 +86,11 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
   beginCommand(state);
   const isPlain = state.queue === null && state.watch === null && state.subscriptions === null;
   const isFast =
-    isPlain && state.tracking === null && !state.isNoTouch && activity.pause.mode === null;
+    isPlain &&
+    state.tracking === null &&
+    state.upload === null &&
+    !state.isNoTouch &&
+    activity.pause.mode === null;
   if (isFast && (tryGetOrSet(state, out) || tryWords(state, out))) return true;
   // A web page can make a browser send HTTP to this port.
   if (args.is(0, 'POST') || args.is(0, 'HOST:')) return false;
@@ -185,9 +189,9 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
     return refusal('TRANSACTION_TOO_LARGE');
   const deletesKeys = hasFlag(command, COMMAND.DROPS) && args.count === 3 && args.is(2, 'DD');
   if (deletesKeys) return startDropping(call, state, command);
-  // Only words can tell the store that a read is no use.
-  const isUntouched = state.isNoTouch && command.isUse;
-  const operand = isUntouched ? null : nativeOperandOf(command, args);
+  // Only words can tell the store that a read is no use, or that a value is staged.
+  const needsWords = (state.isNoTouch && command.isUse) || state.upload !== null;
+  const operand = needsWords ? null : nativeOperandOf(command, args);
   if (typeof operand === 'function') return operand;
   if (operand !== null) {
     call.native = { operation: command.native!.operation, operand };
@@ -196,6 +200,7 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   if (hasLongKey(command, args) && !takesStoredLongKeys(command, args, call.server.level())) {
     return refusal('KEY_TOO_LARGE');
   }
+  state.upload?.addTo(call.list);
   call.list.add(args, command.flags, state.database, state.isResp3);
   if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args, state.lastWait?.wait);
   call.blocks ||= call.wait !== null;
@@ -312,17 +317,31 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   const amended = (list.flags & COMMAND.PUBLISHES) === 0 ? reply : withReceivers(out, reply);
   if (state.isResp3) frame.flags |= RESP_FLAG.RESP3;
   out.requests.push(state.connection, frame);
-  describeRow(state, out.requests, amended);
+  describeRow(state, out.requests, state.upload === null ? amended : endUpload(state, amended));
   if (frame.command === REQUEST.CALL && (list.flags & CARRIES_AUTHOR) !== 0)
     signLast(out, state.login);
   if (call.failure !== null) out.requests.error[out.requests.count - 1] = call.failure;
 }
 
-/** Adds a row that refuses input which is no command. */
-export function answer(state: RespState, out: ProtocolOut, reply: Reply): void {
+/** The upload ends with this row, unless its transaction goes on. */
+function endUpload(state: RespState, reply: Reply): Reply {
+  const { upload, queue } = state;
+  if (queue?.isAborted === false) return reply;
+  state.upload = null;
+  return state.uploads!.end(upload!, reply);
+}
+
+/** Adds a row that refuses input which is no complete command. `failure` is as in `Call`. */
+export function answer(
+  state: RespState,
+  out: ProtocolOut,
+  reply: Reply,
+  failure: Call['failure'] = null,
+): void {
   beginCommand(state);
   state.tag = TAG.REJECTED;
   out.call.begin(state);
+  out.call.failure = failure;
   submit(state, out, reply);
 }
 

@@ -7,7 +7,7 @@
  * 1. The result does not depend on how the bytes were split.
  * 2. The parser remembers how far an incomplete array was checked. So a command is read at most
  *    twice, in however many pieces it arrives. Only its first few words may be read once more.
- * 3. A command that is too large is reported at once. Its rest is skipped, not buffered.
+ * 3. A command that is too long is reported at once. Its words follow one by one, in parts as they arrive, so none is buffered.
  * 4. It accepts and rejects what Redis does. For example, it does not look at the two bytes after a
  *    bulk string.
  */
@@ -16,7 +16,6 @@ import { parseI64 } from '../../../base/text.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
 import { splitInline } from '../../commands/inline.ts';
 import { TX_BYTES_MAX } from '../../transaction.ts';
-import { VALUE_BYTES_MAX } from '../../types.ts';
 
 export const LINE_BYTES_MAX = 64 * 1024;
 export const COMMAND_BYTES_MAX = TX_BYTES_MAX;
@@ -38,8 +37,12 @@ export type Parsed =
   /** Bytes without a command were consumed. */
   | 'nothing'
   | 'more'
-  | 'VALUE_TOO_LARGE'
-  | 'TRANSACTION_TOO_LARGE'
+  /** A command of `size` words begins that exceeds `bytesMax`. */
+  | 'long'
+  /** A word of that command begins, with `size` bytes. */
+  | 'word'
+  /** The word continues with the `size` bytes at `partAt`. The command has ended unless `isSkipping`. */
+  | 'part'
   /** A protocol error, named in `fault`. The parser must not be used again. */
   | 'broken';
 
@@ -47,10 +50,14 @@ export class Parser {
   /** Where the next command starts. The caller sets it when it moves the bytes. */
   at = 0;
   fault = '';
+  /** The most bytes of a command that is returned whole. The caller may change it between commands. */
+  bytesMax = COMMAND_BYTES_MAX;
+  size = 0;
+  partAt = 0;
   /** The words of an incomplete array that are still unchecked, and the bytes before them. */
   #wordsLeft = 0;
   #checkedBytes = 0;
-  /** The rest of a refused command: bytes, then whole words. */
+  /** The rest of a long command: bytes, then whole words. */
   #skipBytes = 0;
   #skipWords = 0;
   /** The result of `#readHeader`: the line's number, and the offset after the line. */
@@ -77,7 +84,7 @@ export class Parser {
       return 'nothing';
     }
     this.#wordsLeft = this.#number;
-    if (this.#number > COMMAND_WORDS_MAX) return this.#refuse(this.#next, 'TRANSACTION_TOO_LARGE');
+    if (this.#number > COMMAND_WORDS_MAX) return this.#beginLong(source, end);
     args.begin(source, Math.min(this.#number, Math.floor((end - this.#next) / WORD_BYTES_MIN)));
     return this.#readWords(source, end, this.#next, args);
   }
@@ -94,7 +101,6 @@ export class Parser {
       if (at + WORD_BYTES_MIN > end || source[at] !== DOLLAR) return false;
       let length = source[at + 1]! - 0x30;
       if (length < 1 || length > 9) return false;
-      // At most four digits, so the command is far from any limit.
       const stop = at + 5;
       for (at += 2; source[at] !== CR; at++) {
         const digit = source[at]! - 0x30;
@@ -105,7 +111,7 @@ export class Parser {
       lengths[word] = length;
       at += length + 4;
     }
-    if (at > end) return false;
+    if (at > end || at - this.at > this.bytesMax) return false;
     args.count = words;
     this.at = at;
     return true;
@@ -119,9 +125,8 @@ export class Parser {
       const header = this.#readHeader(source, at, end, DOLLAR);
       if (header !== null) return header;
       const bytes = this.#number;
-      if (bytes > VALUE_BYTES_MAX) return this.#refuse(at, 'VALUE_TOO_LARGE');
       const next = this.#next + bytes + 2;
-      if (next - this.at > COMMAND_BYTES_MAX) return this.#refuse(at, 'TRANSACTION_TOO_LARGE');
+      if (next - this.at > this.bytesMax) return this.#beginLong(source, end);
       if (next > end) return 'more';
       args?.push(this.#next, bytes);
       at = next;
@@ -130,11 +135,13 @@ export class Parser {
     return 'command';
   }
 
-  #refuse(at: number, parsed: Parsed): Parsed {
-    this.at = at;
-    this.#skipWords = this.#wordsLeft;
+  #beginLong(source: Uint8Array, end: number): Parsed {
+    this.#readHeader(source, this.at, end, STAR);
+    this.at = this.#next;
+    this.size = this.#number;
+    this.#skipWords = this.#number;
     this.#wordsLeft = 0;
-    return parsed;
+    return 'long';
   }
 
   #skip(source: Uint8Array, end: number): Parsed {
@@ -144,11 +151,15 @@ export class Parser {
       this.at = this.#next;
       this.#skipBytes = this.#number + 2;
       this.#skipWords--;
+      this.size = this.#number;
+      return 'word';
     }
     const skipped = Math.min(this.#skipBytes, end - this.at);
+    this.partAt = this.at;
+    this.size = Math.min(skipped, Math.max(0, this.#skipBytes - 2));
     this.#skipBytes -= skipped;
     this.at += skipped;
-    return 'nothing';
+    return 'part';
   }
 
   /** Reads a line such as `$3`. Null: it is complete and valid. */

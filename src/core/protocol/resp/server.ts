@@ -2,6 +2,7 @@
 
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import type { Capacity, RoomLimit } from '../../capacity.ts';
+import type { Stager } from '../upload.ts';
 import type { CrossingCounter } from './crossings.ts';
 import { type Directory, NO_DIRECTORY } from './directory.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
@@ -33,6 +34,8 @@ export interface Server {
   readonly watching: Watching;
   /** Missing: it runs without a node. */
   readonly crossings?: CrossingCounter;
+  /** Missing: it runs without a node, and stages no words. */
+  readonly stager?: Stager;
 }
 
 export interface ListedMember {

@@ -12,11 +12,15 @@ import type { Command, Translation } from '../../commands/row.ts';
 import { Steps } from '../../commands/steps.ts';
 import { ListReader } from '../../engine/transactions/payload-reader.ts';
 import { HeldKeys } from '../../features/redelivery/public.ts';
+import { USUAL_NAMED } from '../../named-settings.ts';
+import { VALUE_BYTES_MAX } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';
 import type { AccessControl, Login } from '../logins.ts';
+import type { Upload, Uploads } from '../upload.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
 import type { Cursors } from './cursors.ts';
+import type { LongCommand } from './long-command.ts';
 import type { LongExec } from './long-exec.ts';
 import { Parser } from './parser.ts';
 import type { Subscriptions } from './pubsub.ts';
@@ -132,6 +136,11 @@ export function newRespState(login: Login, now: number) {
     flow: 'open' as 'open' | 'blocked' | 'answered',
     /** The command that CLIENT PAUSE holds. The flow is blocked until the pause ends. */
     postponed: null as Arguments | null,
+    /** The long command that is arriving, and the staged words of its request. A transaction is one request. */
+    long: null as LongCommand | null,
+    upload: null as Upload | null,
+    /** Null until the connection has staged a word. */
+    uploads: null as Uploads | null,
     queue: null as Queue | null,
     watch: null as Watch | null,
     listing: null as Listing | null,
@@ -155,6 +164,7 @@ export function newRespState(login: Login, now: number) {
 export function heldBytes(tail: Gather, resp: RespState | null): number {
   if (resp === null) return largeBytes(tail);
   let bytes = (resp.queue?.bytes ?? 0) + (resp.watch?.bytes ?? 0) + (resp.listing?.bytes ?? 0);
+  bytes += (resp.long?.heldBytes ?? 0) + (resp.upload?.heldBytes ?? 0);
   if (resp.postponed !== null)
     bytes += resp.postponed.source.length + WORD_BYTES * resp.postponed.count;
   return largeBytes(tail) + (bytes > SMALL_BYTES_MAX ? bytes : 0);
@@ -170,6 +180,9 @@ export class Call implements Translation {
   readonly cursors: Cursors;
   /** The node keeps those of its connections' call current. */
   readonly heldKeys = new HeldKeys();
+  /** The cluster's settings, and the size up to which they let a request wait whole. The node keeps both current. */
+  named = USUAL_NAMED;
+  wholeBytesMax = VALUE_BYTES_MAX;
   readonly args: Arguments;
   /** A request is a native operation, or has steps, or has words. */
   native: { readonly operation: number; readonly operand: Span } | null = null;

@@ -124,7 +124,7 @@ test('a value that is too large is skipped without being buffered, and aborts a 
     expect(connection.state.tail.used).toBe(0);
   }
   expect(connection.rows.slice(1)).toEqual([
-    `-${failureText('VALUE_TOO_LARGE')}\r\n`,
+    `-${failureText('VALUE_TOO_LARGE')} (the limit of this word is 8388608 bytes, and the word has 8388609)\r\n`,
     expect.stringMatching(/^-EXECABORT/),
   ]);
 });

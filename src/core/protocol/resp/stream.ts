@@ -4,7 +4,7 @@
  *   open ──a request with BLOCKS──► blocked ──its reply (answer.ts)──► answered ──resume──► open
  *
  * 1. Complete commands are parsed in place, and a partial one waits in the connection's `tail`. What
- *    follows a blocking request is left unparsed.
+ *    follows a blocking request is left unparsed. A long command does not wait there (long-command.ts).
  * 2. A protocol error gets one reply and closes the connection.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
@@ -17,6 +17,9 @@ import { continueDropping } from './commands/drop-in-steps.ts';
 import { continueListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction } from './commands/multi.ts';
 import { answer, dispatch, runCommand, submit } from './dispatch.ts';
+import { LongCommand } from './long-command.ts';
+import type { Parsed } from './parser.ts';
+import type { RespState } from './state.ts';
 
 /** Returns the bytes that it may not parse yet. They are part of `bytes`, or nobody else has them. */
 export function receiveResp(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8Array {
@@ -73,20 +76,46 @@ function parse(state: ProtocolState, source: Uint8Array, end: number, out: Proto
   const { parser } = resp;
   parser.at = 0;
   while (parser.at < end && mayParse(state, out)) {
-    const parsed = parser.parse(source, end, out.call.args);
+    parser.bytesMax = out.call.wholeBytesMax - (resp.queue?.bytes ?? 0);
+    let parsed = parser.parse(source, end, out.call.args);
+    if (parsed === 'long') resp.long = new LongCommand(out.call, parser.size);
+    else if (resp.long !== null) parsed = continueLong(resp, out, source, parsed);
     if (parsed === 'command') {
       if (!dispatch(resp, out)) close(state, 'BAD_FRAME', out, out.call.args.is(0, 'QUIT'));
     } else if (parsed === 'more') break;
     else if (parsed === 'broken') {
       answer(resp, out, error(`ERR Protocol error: ${parser.fault}`));
       close(state, 'BAD_FRAME', out);
-    } else if (parsed !== 'nothing') {
-      abortQueue(resp);
-      answer(resp, out, refusal(parsed));
     }
-    out.charge();
+    if (parsed !== 'word') out.charge();
   }
   return parser.at;
+}
+
+/** Returns 'command' once the long command is complete. The parser skips the rest of a refused one. */
+function continueLong(
+  resp: RespState,
+  out: ProtocolOut,
+  source: Uint8Array,
+  parsed: Parsed,
+): Parsed {
+  const { size, partAt, isSkipping } = resp.parser;
+  const long = resp.long!;
+  if (parsed === 'word') {
+    out.call.failure = null;
+    const refused = long.beginWord(resp, out, size);
+    if (refused === null) return parsed;
+    resp.long = null;
+    abortQueue(resp);
+    answer(resp, out, refused, out.call.failure);
+    return 'nothing';
+  }
+  if (parsed !== 'part') return parsed;
+  long.add(resp, out, source.subarray(partAt, partAt + size));
+  if (isSkipping) return parsed;
+  resp.long = null;
+  long.end(resp, out);
+  return 'command';
 }
 
 function close(state: ProtocolState, reason: ErrorCode, out: ProtocolOut, isAsked = false): void {
@@ -95,5 +124,6 @@ function close(state: ProtocolState, reason: ErrorCode, out: ProtocolOut, isAske
   resp.listing = null;
   resp.dropping = null;
   resp.postponed = null;
+  resp.long = null;
   closeProtocol(state, reason, out, isAsked);
 }

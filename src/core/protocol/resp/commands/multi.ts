@@ -164,6 +164,7 @@ const exec: Answer = (call, state) => {
   if (isLong && queue.subscribes && queue.replies.includes(null)) return LATE_SUBSCRIPTION;
   call.blocks = queue.localWork > 0;
   call.isExec = true;
+  state.upload?.addTo(call.list);
   const parts = sendQueue(call, queue, watched);
   call.localWork = isLong ? 0 : queue.localWork;
   if (isLong) return inSlices(call, state, queue, parts);

@@ -1,0 +1,209 @@
+/**
+ * Sends the long words of one request to its group while they arrive (ADR 0132).
+ *
+ * 1. Each piece is a row of its connection, like a pipelined write whose reply nobody gets. So pieces keep their
+ *    order, survive a change of the leader as such writes do, and use up the connection's credit.
+ * 2. The request does not wait for its pieces. Apply runs it only if it finds them all.
+ * 3. After a piece has failed, the others are not sent. The request then fails too, with that cause.
+ * 4. What is left of the pieces is removed once the request has ended, or its connection.
+ */
+import { putU32BE } from '../../base/bytes.ts';
+import { type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
+import { asciiBytes } from '../../base/text.ts';
+import { Arguments } from '../commands/arguments.ts';
+import { isRetriedByClients } from '../commands/failures.ts';
+import { CONDITION_KIND, type CommandList, encodeCommandList } from '../commands/payload.ts';
+import {
+  IS_STRING,
+  LAST_PART_MAX,
+  PIECE_BYTES_MAX,
+  SHARED_PART,
+  STAGED_WORD,
+  UPLOAD,
+} from '../commands/pieces.ts';
+import type { Reply } from '../commands/replies.ts';
+import type { Command } from '../commands/row.ts';
+import { appendGather, emptyGather, gatherUpTo, largeBytes, newGather } from './gather.ts';
+import type { ProtocolOut } from './requests.ts';
+import { REQUEST } from './wire.ts';
+
+/** With a low `piece-threshold`, a word still has no more pieces than this, unless each is full. */
+const PIECES_PER_WORD = 8;
+
+/** What uploads need of their node. */
+export interface Stager {
+  /** An upload with a new ticket and its idle time, as in commands/pieces.ts. */
+  newUpload(): Uint8Array;
+  /** The group that runs the command. Null: it has no keys, so the other commands of its transaction decide. */
+  groupOf(command: Command<unknown>, args: Arguments, isAlone: boolean): number | null;
+  /** Sends a payload of commands behind the connection's earlier requests. Nobody gets its result. */
+  sendErrand(connection: number, group: number, payload: Uint8Array): void;
+}
+
+export interface StagedWord {
+  /** The word's place in the request. */
+  readonly command: number;
+  readonly word: number;
+  readonly bytes: number;
+  /** Its command only stores it as a string. */
+  readonly isString: boolean;
+}
+
+export class Upload {
+  readonly group: number;
+  /** The reply of its pieces' rows. It only tells those rows from others. */
+  readonly pieceReply: Reply = () => {};
+  /** The code with which a piece has failed first. */
+  failure: ErrorCode | null = null;
+  /** The bytes of the words that are no strings. */
+  sharedBytes = 0;
+  readonly #connection: number;
+  readonly #upload: Uint8Array;
+  /** The key of the condition STAGED. */
+  readonly #key = newGather();
+  /** The words of the next PIECES ADD, and their places. */
+  readonly #piece = newGather();
+  readonly #args = new Arguments();
+  #pieceAt = 0;
+  #pieceBytes = 0;
+  /** Where the next byte belongs. */
+  #part = SHARED_PART;
+  #offset = 0;
+
+  constructor(connection: number, group: number, upload: Uint8Array) {
+    this.#connection = connection;
+    this.group = group;
+    this.#upload = upload;
+    appendGather(this.#key, upload);
+  }
+
+  get heldBytes(): number {
+    return largeBytes(this.#piece) + largeBytes(this.#key);
+  }
+
+  get takesString(): boolean {
+    return this.#upload[UPLOAD.LAST_PART]! < LAST_PART_MAX;
+  }
+
+  /** `threshold` is the setting `piece-threshold`. All bytes of the word must follow before the next one begins. */
+  beginWord(out: ProtocolOut, { command, word, bytes, isString }: StagedWord, threshold: number) {
+    if (isString || this.#part !== SHARED_PART) this.#send(out);
+    this.#part = isString ? ++this.#upload[UPLOAD.LAST_PART]! : SHARED_PART;
+    this.#offset = isString ? 0 : this.sharedBytes;
+    if (!isString) this.sharedBytes += bytes;
+    const wanted = Math.max(threshold, Math.ceil(bytes / PIECES_PER_WORD));
+    if (this.#piece.used === 0) this.#pieceBytes = Math.min(wanted, PIECE_BYTES_MAX);
+    const entry = new Uint8Array(STAGED_WORD.BYTES);
+    putU32BE(entry, STAGED_WORD.COMMAND, command);
+    putU32BE(entry, STAGED_WORD.WORD, word);
+    putU32BE(entry, STAGED_WORD.LENGTH, isString ? IS_STRING + bytes : bytes);
+    appendGather(this.#key, entry);
+  }
+
+  add(out: ProtocolOut, bytes: Uint8Array): void {
+    for (let at = 0; at < bytes.length && this.failure === null;) {
+      if (this.#piece.used === 0) this.#beginPiece();
+      const [from, full] = [at, this.#pieceAt + this.#pieceBytes];
+      at = gatherUpTo(this.#piece, full, bytes, from);
+      this.#offset += at - from;
+      if (this.#piece.used === full) this.#send(out);
+    }
+  }
+
+  /** Call it after each command. */
+  flush(out: ProtocolOut): void {
+    this.#send(out);
+    emptyGather(this.#piece);
+  }
+
+  /** Makes the request in `list`, which has no commands yet, take the staged words. */
+  addTo(list: CommandList): void {
+    const key = this.#key.bytes.subarray(0, this.#key.used);
+    list.addCondition({ database: 0, kind: CONDITION_KIND.STAGED, revision: 0, key });
+  }
+
+  drop(stager: Stager): void {
+    const words = ['PIECES', 'DROP', `${this.group}`, this.#upload];
+    stager.sendErrand(this.#connection, this.group, encodeCommandList([{ words }]));
+  }
+
+  #beginPiece(): void {
+    const words = ['PIECES', 'ADD', this.group, this.#upload, this.#part, this.#offset];
+    this.#args.count = 0;
+    for (const word of words) {
+      const bytes = word instanceof Uint8Array ? word : asciiBytes(`${word}`);
+      this.#args.push(this.#piece.used, bytes.length);
+      appendGather(this.#piece, bytes);
+    }
+    this.#pieceAt = this.#piece.used;
+  }
+
+  #send(out: ProtocolOut): void {
+    const { frame, requests } = out;
+    const [piece, args] = [this.#piece, this.#args];
+    if (piece.used > 0 && this.failure === null) {
+      args.use(piece.bytes);
+      args.push(this.#pieceAt, piece.used - this.#pieceAt);
+      frame.command = REQUEST.CALL;
+      frame.flags = 0;
+      requests.pushWords(this.#connection, frame, args, null);
+      args.use(new Uint8Array(0));
+      requests.setReply(this.pieceReply);
+      requests.tag[requests.count - 1] = 0;
+      out.charge();
+    }
+    piece.used = 0;
+  }
+}
+
+/** The uploads of one connection, until their requests are answered. */
+export class Uploads {
+  readonly #stager: Stager;
+  readonly #connection: number;
+  readonly #open = new Set<Upload>();
+  /** The upload of each row that is a piece, or that ends a request, by the row's reply. */
+  readonly #rows = new WeakMap<Reply, Upload>();
+
+  constructor(stager: Stager, connection: number) {
+    this.#stager = stager;
+    this.#connection = connection;
+  }
+
+  begin(group: number, passesFence: boolean): Upload {
+    const bytes = this.#stager.newUpload();
+    bytes[UPLOAD.PASSES_FENCE] = Number(passesFence);
+    const upload = new Upload(this.#connection, group, bytes);
+    this.#open.add(upload);
+    this.#rows.set(upload.pieceReply, upload);
+    return upload;
+  }
+
+  /** Returns the reply for the row that ends the upload's request, whether that row runs it or refuses it. */
+  end(upload: Upload, reply: Reply): Reply {
+    const last: Reply = (out, rows) => reply(out, rows);
+    this.#rows.set(last, upload);
+    return last;
+  }
+
+  /**
+   * Call it before a row's reply is written. `error` is its code, or the first word of an error reply. Returns 'piece'
+   * if the row gets no reply, or the code that takes the place of its own (rule 3).
+   */
+  noteAnswer(reply: Reply, error: string | null): ErrorCode | 'piece' | null {
+    const upload = this.#rows.get(reply);
+    if (upload === undefined) return null;
+    if (reply === upload.pieceReply) {
+      if (error !== null) upload.failure ??= isErrorCode(error) ? error : 'UNAVAILABLE';
+      return 'piece';
+    }
+    if (this.#open.delete(upload)) upload.drop(this.#stager);
+    const cause = error === 'UNAVAILABLE' ? upload.failure : null;
+    const isLasting = cause !== null && !isRetriedByClients(cause);
+    return isLasting && errorRow(cause).outcome === 'not-applied' ? cause : null;
+  }
+
+  close(): void {
+    for (const upload of this.#open) upload.drop(this.#stager);
+    this.#open.clear();
+  }
+}

@@ -157,7 +157,7 @@ export const tooManyBlocksText = (memoryBytesMax: number): string =>
   'which is 3/4 of request-memory. Write it in parts with SETRANGE';
 
 /** The error of a command that needs a string of this length in one piece. Null: the string is short enough. */
-export function tooLongText(length: number, memoryBytesMax: number): string | null {
+export function notWholeText(length: number, memoryBytesMax: number): string | null {
   const bytesMax = Math.floor(memoryBytesMax / 4);
   if (length <= bytesMax) return null;
   return `ERR this command takes a string of at most ${bytesMax} bytes, which is 1/4 of request-memory. Read it with GET or GETRANGE`;

@@ -9,6 +9,7 @@
 import { WORK } from '../../core/budget/budget.ts';
 import type { CommandView } from '../../core/command.ts';
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
+import { BLOCK_BYTES_MAX } from '../../core/commands/cells/blocks.ts';
 import { SCANNED_CELLS } from '../../core/commands/cells/scan.ts';
 import {
   COMMAND,
@@ -241,11 +242,14 @@ export class Estimator {
     return this.sizes.sizeOf(node, key) < LARGE_BYTES ? 0 : EDIT_WORK + 2 * bytes;
   }
 
-  /** The bytes that a value gains if it is made at least this long. */
+  /** The bytes that a value gains if it is made at least this long, or those of a long string's block. */
   #grow(node: RequestsView, key: KeyName, bytes: number): number {
+    const stored = this.sizes.sizeOf(node, key);
+    // The old block stays in memory beside the new one until the entry ends.
+    if (stored > VALUE_BYTES_MAX) return 2 * BLOCK_BYTES_MAX;
     if (bytes < LARGE_BYTES) return 0;
     const size = Math.min(bytes, VALUE_BYTES_MAX);
-    const gained = Math.max(0, size - this.sizes.sizeOf(node, key));
+    const gained = Math.max(0, size - stored);
     this.sizes.noteValue(node, key, size);
     return gained;
   }

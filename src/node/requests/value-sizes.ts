@@ -10,6 +10,7 @@ import { SINCE } from '../../core/capabilities.ts';
 import { TYPE } from '../../core/commands/collection.ts';
 import { outsizedCellBytes } from '../../core/engine/collections/outsized-cell.ts';
 import { peekCollection, peekStream } from '../../core/engine/collections/peek.ts';
+import { lengthOfTyped } from '../../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { LARGE_BYTES, OUTSIZED_BYTES } from '../../core/engine/table/large-keys.ts';
 import { HEAD_ONLY, newRecordView, readRecord } from '../../core/engine/table/record.ts';
@@ -42,7 +43,8 @@ export class ValueSizes {
   hasLarge({ groups, now }: RequestsView): boolean {
     if (now < this.#largeUntil) return true;
     for (let at = 0; at < groups.length; at++) {
-      if (groups[at]!.store.slab.largeRecords > 0) return true;
+      const { slab } = groups[at]!.store;
+      if (slab.largeRecords > 0 || slab.hasHadLongStrings) return true;
     }
     return false;
   }
@@ -111,7 +113,8 @@ export class ValueSizes {
 
   sizeOf(node: RequestsView, key: KeyName): number {
     if (!this.hasLarge(node)) return 0;
-    return Math.min(this.#storedSize(node, key) + this.#addedTo(node, key), VALUE_BYTES_MAX);
+    const stored = this.#storedSize(node, key);
+    return Math.max(stored, Math.min(stored + this.#addedTo(node, key), VALUE_BYTES_MAX));
   }
 
   /** The size of a large value that is cold here, or 0. A change of the value brings all of it back to memory. */
@@ -120,7 +123,7 @@ export class ValueSizes {
     if (!store?.slab.cold.stubs) return 0;
     if (changesExpiry && store.table.level >= SINCE.expiryWithoutValue) return 0;
     const bytes = this.#storedSize(node, key);
-    return this.#record.isCold ? bytes : 0;
+    return this.#record.isCold ? Math.min(bytes, this.#record.valueBytes) : 0;
   }
 
   #addedTo(node: RequestsView, key: KeyName): number {
@@ -155,8 +158,10 @@ export class ValueSizes {
     const { slab } = table;
     const record = this.#record;
     readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
+    const isLong = record.isTyped && record.bytes[record.valueAt] === TYPE.LONG_STRING;
+    const size = isLong ? lengthOfTyped(record.bytes, record.valueAt) : record.valueBytes;
     record.bytes = NO_BYTES;
-    return record.valueBytes;
+    return size;
   }
 }
 

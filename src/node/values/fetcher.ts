@@ -163,13 +163,15 @@ export class Fetcher implements RequestVisitor {
   /** Reads the cells of the collection in RECORD that the command needs. */
   #cells({ command, args, word }: Use, owner: KeyName): void {
     const { bytes, valueAt } = RECORD;
-    if (!hasTrees(bytes, valueAt) || nameOfType(bytes[valueAt]!) !== command.group) return;
+    const isBitmap = command.group === 'bitmap';
+    const wanted = isBitmap ? 'string' : command.group;
+    if (!hasTrees(bytes, valueAt) || nameOfType(bytes[valueAt]!) !== wanted) return;
     const { cellsAhead } = this.#node.values;
     const ahead = cellsAhead.get(this.#store) ?? new CellsAhead(this.#store);
     cellsAhead.set(this.#store, ahead);
     const walk = (collection: Collection): void => {
       command.cellsAhead!(collection, args, word);
-      if (this.#way === 'read now' && command.group !== 'hash' && ahead.cells > 0)
+      if (this.#way === 'read now' && command.group !== 'hash' && !isBitmap && ahead.cells > 0)
         this.#passTaken(collection, `${owner.database} ${latin1(owner.key)}`, ahead.cells);
     };
     for (const address of ahead.blobsOf(RECORD, walk)) {

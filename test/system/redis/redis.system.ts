@@ -9,7 +9,9 @@ import { after, describe } from 'node:test';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture.ts';
+import { ask } from '../harness/redis-server.ts';
 import { chooseSeed, IS_SHORT, SEARCH_SECONDS, sized } from '../harness/size.ts';
+import { demand } from '../harness/verdict.ts';
 import { RELEASES, type Release, unpackReleasedData } from '../integration/released.ts';
 import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
@@ -23,6 +25,7 @@ import { importFields } from './import-fields.ts';
 import { importFromSetups } from './import-setups.ts';
 import { install } from './install.ts';
 import { logins } from './logins.ts';
+import { longStrings, redissonBloom } from './long-strings.ts';
 import { luaDifferential } from './lua.ts';
 import { missingCommands } from './missing-commands.ts';
 import { bootMixed, mixedDifferential } from './mixed.ts';
@@ -42,8 +45,10 @@ const PER_PUBSUB_STEP = 40;
 const PER_CHANGE = 10;
 const PER_DUMP = 100;
 const PER_FILE_KEY = 250;
-/** Of a search's time. With the other nine tests' shares they make the whole. */
-const DIFFERENTIAL_SHARE = 0.28;
+/** Valkey needs most of the time for its long strings, so a seed of this test stays short. */
+const COMMANDS_PER_EDGE = sized(120, 400, 1000);
+/** Of a search's time. With the other tests' shares they make the whole. */
+const DIFFERENTIAL_SHARE = 0.16;
 const OTHER_SHARE = 0.08;
 
 const FIRST_SEED = chooseSeed();
@@ -51,6 +56,13 @@ const WITH_REDIS = { needs: ['redis-server', 'redis-cli'] };
 
 /** These tests compare replies, mostly one round trip at a time. They need not wait for a disk. */
 const newest = shared((fixture) => fixture.cluster({ flags: ['--durability', 'unsafe'] }));
+/** Every value above 64 bytes is sent and stored in pieces here. */
+const inPieces = shared(async (fixture) => {
+  const cluster = await fixture.cluster({ flags: ['--durability', 'unsafe'] });
+  const reply = await ask(cluster.address(1), 'CONFIG', 'SET', 'piece-threshold', '64');
+  demand(reply === 'OK', reply);
+  return cluster;
+});
 const installed = shared(({ folder }) => install(folder));
 
 /** A new cluster forms at the highest level. One that opens a release's data stays at its level. */
@@ -128,6 +140,16 @@ function searches(): void {
   search('redis-8: random commands get the replies of Redis 8', (cluster, seed) =>
     differential(cluster, { ...whole, seed }, 'Redis 8'),
   );
+  search(
+    'pieces: with piece-threshold 64, random commands get the replies of Redis 7.2 or 8',
+    (cluster, seed) =>
+      differential(
+        cluster,
+        { ...whole, commands: COMMANDS / 2, seed },
+        seed % 2 ? 'Redis' : 'Redis 8',
+      ),
+    { boot: () => inPieces() },
+  );
   search('pubsub: subscribers get the messages that Redis sends', (cluster, seed) =>
     pubSubDifferential(cluster, seed, COMMANDS / PER_PUBSUB_STEP),
   );
@@ -150,6 +172,11 @@ function searches(): void {
     rightsDifferential(cluster, seed, COMMANDS),
   );
   const half = { share: OTHER_SHARE / 2 };
+  search(
+    'long-strings: commands at the edges of strings up to 512 MiB get the replies of Valkey',
+    (cluster, seed) => longStrings(cluster, seed, COMMANDS_PER_EDGE),
+    half,
+  );
   search(
     'dumps: random values pass through DUMP and RESTORE in both directions',
     (cluster, seed) => dumps(cluster, seed, COMMANDS / PER_DUMP),
@@ -204,6 +231,11 @@ function onOwnClusters(): void {
   withClients('programs: real clients keep their writes through a kill', programs);
   withClients('failover: clients of Sentinel and of Redis Cluster find another node', failover);
   withClients('logins: real clients log in over TLS', logins);
+  systemTest(
+    "redisson: Redisson's Bloom filter for 50 million items has the bits that it has in Valkey",
+    async (fixture) => redissonBloom(await fixture.cluster()),
+    { from: 'full', needs: ['mvn', 'javac'] },
+  );
   systemTest('haproxy: only a node without a quorum leaves the pool', behindHaproxy, {
     needs: ['redis-cli', 'haproxy'],
   });

@@ -14,6 +14,7 @@
 import { assert } from '../../../base/assert.ts';
 import { getU16, getU32, getU64, putU16 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import { BLOCKS_META } from '../../commands/cells/blocks.ts';
 import type { Span } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { getU48 } from './page.ts';
@@ -51,6 +52,10 @@ export function discountOfTyped(bytes: Uint8Array, at: number): number {
   }
   return discountOf(getU48(bytes, at + TYPED.QUOTA), cells, overheadBytes);
 }
+
+/** The length of a long string. */
+export const lengthOfTyped = (bytes: Uint8Array, at: number): number =>
+  getU32(bytes, at + TYPED.META + BLOCKS_META.LENGTH);
 
 /** The number of cells in the first sequence. */
 export const countOfTyped = (bytes: Uint8Array, at: number): number =>

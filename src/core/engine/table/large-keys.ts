@@ -39,6 +39,12 @@ export class LargeKeys {
     if (recordBytes >= OUTSIZED_PART_BYTES) this.outsizedParts += sign;
   }
 
+  /** A long string counts as large, whatever the size of its record. */
+  countLongString(slab: Slab, address: number, sign: number): void {
+    slab.hasHadLongStrings = true;
+    this.count(slab, address, 0, sign);
+  }
+
   /** False: the key has no large record. */
   mayHave(key: Uint8Array, at: number, length: number): boolean {
     return this.records > 0 && this.#buckets![bucketOf(key, at, length)] !== 0;

@@ -60,6 +60,8 @@ export class RecordShare {
   isLease = false;
   hasDeadline = false;
   isCold = false;
+  /** Only with `isTyped`. */
+  isLongString = false;
   /** Only with `isTyped`. The other two only with this one. */
   hasFieldDeadlines = false;
   hasOwnDeadline = false;
@@ -134,7 +136,9 @@ export class RecordShare {
     const high = view.getUint16(valueAt + TYPED_VALUE.QUOTA + 4, true);
     const low = view.getUint32(valueAt + TYPED_VALUE.QUOTA, true);
     this.logicalBytes = keyBytes + (high === 0 ? low : high * TWO_32 + low) + KEY_OVERHEAD_BYTES;
-    this.isLease = view.getUint8(valueAt + TYPED_VALUE.TYPE) === TYPE.LEASE;
+    const type = view.getUint8(valueAt + TYPED_VALUE.TYPE);
+    this.isLease = type === TYPE.LEASE;
+    this.isLongString = type === TYPE.LONG_STRING;
     this.hasFieldDeadlines = view.getUint8(valueAt + TYPED_VALUE.TREES) >= HAS_FIELD_DEADLINES;
     if (!this.hasFieldDeadlines) return;
     this.hasOwnDeadline = view.getBigUint64(valueAt + EXPIRING.OWN) !== 0n;

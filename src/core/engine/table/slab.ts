@@ -94,6 +94,8 @@ export class Slab {
   largeRecords = 0;
   /** Records of at least HUGE_BYTES. */
   hugeRecords = 0;
+  /** A value may be large although its record is small. */
+  hasHadLongStrings = false;
   movedFrom = 0;
   movedTo = 0;
 

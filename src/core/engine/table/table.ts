@@ -534,7 +534,7 @@ export class Table {
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
     if (movableBytes > 0 && !this.#share.isLease) this.movableBytes += sign * movableBytes;
     if (heldElements > 0) this.heldElements += sign * heldElements;
-    if (isTyped) this.#countTyped(sign);
+    if (isTyped) this.#countTyped(address, sign);
     if (storedBytes >= LARGE_BYTES) this.largeKeys.count(this.slab, address, storedBytes, sign);
     this.meter?.count(this, address, sign);
     if (storedBytes >= LARGE_VALUE_BYTES && sign > 0) this.slab.noteRecord(address);
@@ -553,7 +553,7 @@ export class Table {
     if (record.valueBytes >= HUGE_BYTES) this.slab.hugeRecords += sign;
   }
 
-  #countTyped(sign: number): void {
+  #countTyped(address: number, sign: number): void {
     this.typedKeys += sign;
     const { discountBytes } = this.#share;
     // Multiplying 0 by the sign would give -0, which V8 stores as a double.
@@ -561,6 +561,7 @@ export class Table {
       this.#discountBytes += sign * discountBytes;
       if (this.level >= SINCE.leanCollections) this.addCellBytes(-sign * discountBytes);
     }
+    if (this.#share.isLongString) this.largeKeys.countLongString(this.slab, address, sign);
     if (this.#share.isLease) this.leaseKeys += sign;
     if (!this.#share.hasFieldDeadlines) return;
     this.expiringHashes += sign;

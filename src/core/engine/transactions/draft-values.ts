@@ -2,10 +2,8 @@
  * Reads and changes parts of a draft key's string. A small value is copied, and a large one is edited.
  * One above `piece-threshold` is a collection of blocks (commands/cells/blocks.ts) until it is replaced.
  */
-import { getU32 } from '../../../base/bytes.ts';
 import { equalRanges } from '../../../base/copy.ts';
 import {
-  BLOCKS_META,
   blockBytesOf,
   growBlocks,
   lengthOfBlocks,
@@ -18,7 +16,7 @@ import { isString, TYPE } from '../../commands/collection.ts';
 import { LONG_STRING } from '../../commands/value-types.ts';
 import { DATABASES } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
-import { TYPED } from '../collections/typed-value.ts';
+import { lengthOfTyped } from '../collections/typed-value.ts';
 import { workOfLongValue } from '../quota/request-memory.ts';
 import { isLarge, NO_DEADLINE } from '../table/record.ts';
 import { ValueEdits } from '../value-edits.ts';
@@ -35,7 +33,7 @@ export function lengthOf(key: DraftKey): number {
   if (!key.exists) return 0;
   if (!isLong(key)) return key.valueBytes;
   if (key.collection !== null) return lengthOfBlocks(key.collection);
-  return getU32(key.value, key.valueAt + TYPED.META + BLOCKS_META.LENGTH);
+  return lengthOfTyped(key.value, key.valueAt);
 }
 
 /** The bytes of [from, to) that a value in one piece has. The caller must not change them. */

@@ -8,7 +8,7 @@ import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { TYPE } from '../../commands/collection.ts';
 import { keyEvent } from '../../commands/events.ts';
-import { type KeySpace, tooLongText } from '../../commands/key-space.ts';
+import { type KeySpace, notWholeText } from '../../commands/key-space.ts';
 import { AFTER_TWO } from '../../commands/long-words.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
@@ -39,7 +39,7 @@ function* dump(args: Arguments, keys: KeySpace, out: RespWriter, types: readonly
   if (type === TYPE.STRING) {
     const key = keys.string(args, 1)!;
     if (!key.exists) return out.null();
-    const refusal = tooLongText(keys.length(key), keys.memoryBytesMax);
+    const refusal = notWholeText(keys.length(key), keys.memoryBytesMax);
     if (refusal !== null) return out.error(refusal);
     bytes = keys.length(key);
     value = { type: 'string', value: keys.bytes(key) };

@@ -3,6 +3,7 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { storedPart } from '../../commands/cells/blocks.ts';
 import { TYPE } from '../../commands/collection.ts';
 import { emits, emitsStored } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
@@ -14,6 +15,7 @@ import {
 } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
+  type CellsAhead,
   commands,
   EXPANDS,
   GROWS,
@@ -39,6 +41,11 @@ export const TOO_LONG = failureText('VALUE_TOO_LARGE');
 
 export const isOffset = (offset: number | null): offset is number =>
   offset !== null && offset >= 0 && offset < OFFSET_BITS_MAX;
+
+const blockAhead: CellsAhead = (string, args) => {
+  const offset = args.integer(2);
+  if (isOffset(offset)) storedPart(string, offset >>> 3, (offset >>> 3) + 1);
+};
 
 const getbit: Run = (args, keys, out) => {
   const offset = args.integer(2);
@@ -243,8 +250,8 @@ const bitop: Run = (args, keys, out) => {
 export const BITMAP_COMMANDS = commands('bitmap', SINCE.bitmaps, [
   ['SETBIT key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setbit,
     'Sets one bit of a string, and returns its previous value',
-    { events: emits('$', 'setbit'), reach: (args) => (args.integer(2) ?? 0) >>> 3 }],
-  ['GETBIT key offset', 3, READS | SHALLOW, ONE_KEY, getbit, 'Returns one bit of a string'],
+    { events: emits('$', 'setbit'), reach: (args) => (args.integer(2) ?? 0) >>> 3, cellsAhead: blockAhead }],
+  ['GETBIT key offset', 3, READS | SHALLOW, ONE_KEY, getbit, 'Returns one bit of a string', { cellsAhead: blockAhead }],
   ['BITCOUNT key [start end [BYTE | BIT]]', -2, READS, ONE_KEY, bitcount,
     'Counts the bits that are set in a string', { readsRange: true }],
   ['BITPOS key bit [start [end [BYTE | BIT]]]', -3, READS, ONE_KEY, bitpos,

@@ -2,7 +2,7 @@
 import { SINCE } from '../../capabilities.ts';
 import { lengthOfBlocks } from '../../commands/cells/blocks.ts';
 import { DIGEST_DIGITS, digestOf } from '../../commands/digest.ts';
-import { tooLongText } from '../../commands/key-space.ts';
+import { notWholeText } from '../../commands/key-space.ts';
 import { error, type Reply, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, ONE_KEY, READS, type Run, type Translation } from '../../commands/row.ts';
 import { CONDITION } from '../../transaction.ts';
@@ -17,7 +17,7 @@ const BAD_DIGEST = error('ERR must be exactly 16 hexadecimal characters');
 export function digestCondition(call: Translation, word: number): number | Reply {
   const { args } = call;
   const blocks = call.collectionAt!(1);
-  const refusal = blocks && tooLongText(lengthOfBlocks(blocks), call.memoryBytesMax!);
+  const refusal = blocks && notWholeText(lengthOfBlocks(blocks), call.memoryBytesMax!);
   if (refusal !== null) return error(refusal);
   const digest = call.digestAt!(1);
   if (digest !== null && args.bytes[word] !== DIGEST_DIGITS) return BAD_DIGEST;
@@ -29,7 +29,7 @@ export function digestCondition(call: Translation, word: number): number | Reply
 const digest: Run = (args, keys, out) => {
   const key = keys.string(args, 1);
   if (key === null) return out.error(WRONG_TYPE_TEXT);
-  const refusal = tooLongText(keys.length(key), keys.memoryBytesMax);
+  const refusal = notWholeText(keys.length(key), keys.memoryBytesMax);
   if (refusal !== null) return out.error(refusal);
   const text = digestOf(key, keys);
   if (text === null) out.null();

@@ -146,6 +146,20 @@ test('BITOP, BITCOUNT and COPY pause, and the blocks that they write must fit re
   checkWholeStore(replica.state);
 });
 
+test('DUMP and RESTORE carry a long string, up to the limit of a value', () => {
+  const source = formed();
+  run(source, `SETRANGE k ${20 * MIB} end`, 'SETRANGE k 5 start');
+  const payload = reply(source, 'DUMP k').replace(/^\$\d+\r\n|\r\n$/g, '');
+  const restoring = ['RESTORE', 'copy', '0', payload];
+  expect(reply(source, restoring)).toBe('+OK\r\n');
+  expect(run(source, 'DIGEST copy', 'MEMORY USAGE copy')).toBe(
+    `${run(source, 'DIGEST k')} :${4 + 64 + 8 + 2 * 6 + 22}`,
+  );
+  expect(reply(formed({ requestMemoryBytes: 64 * MIB }), restoring)).toMatch(
+    /^-ERR Bad data format: .* 16 MiB in one of them/,
+  );
+});
+
 test('SETBIT counts the same work in 16 MiB as in 512 MiB', () => {
   const replica = formed();
   const [small, large] = [16, 512].map((size) => {

@@ -12,7 +12,7 @@ import {
 import { drawDenseConfig } from './dense.ts';
 
 const VALUE_FILES_PERMILLE = 600;
-const PIECES_PERMILLE = 0;
+const PIECES_PERMILLE = 250;
 const PIECE_CRASHES = 4;
 
 const defaultsOf = (...names: (keyof typeof NODE_DEFAULTS)[]): Partial<NodeKnobs> =>

@@ -81,6 +81,11 @@ export class Upload {
     return largeBytes(this.#piece) + largeBytes(this.#key);
   }
 
+  /** The bytes that the next piece still lacks. */
+  get room(): number {
+    return this.#pieceBytes - (this.#piece.used === 0 ? 0 : this.#piece.used - this.#pieceAt);
+  }
+
   get takesString(): boolean {
     return this.#upload[UPLOAD.LAST_PART]! < LAST_PART_MAX;
   }
@@ -100,14 +105,14 @@ export class Upload {
     appendGather(this.#key, entry);
   }
 
+  /** Takes the word's next bytes, at most `room`. */
   add(out: ProtocolOut, bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length && this.failure === null;) {
-      if (this.#piece.used === 0) this.#beginPiece();
-      const [from, full] = [at, this.#pieceAt + this.#pieceBytes];
-      at = gatherUpTo(this.#piece, full, bytes, from);
-      this.#offset += at - from;
-      if (this.#piece.used === full) this.#send(out);
-    }
+    if (bytes.length === 0 || this.failure !== null) return;
+    if (this.#piece.used === 0) this.#beginPiece();
+    const full = this.#pieceAt + this.#pieceBytes;
+    gatherUpTo(this.#piece, full, bytes, 0);
+    this.#offset += bytes.length;
+    if (this.#piece.used === full) this.#send(out);
   }
 
   /** Call it after each command. */

@@ -97,6 +97,11 @@ export class LongCommand {
     return null;
   }
 
+  /** How many bytes of the current word fill the next piece. Null: the word is not staged. */
+  roomIn({ upload }: RespState): number | null {
+    return this.#isStaging ? upload!.room : null;
+  }
+
   add(state: RespState, out: ProtocolOut, bytes: Uint8Array): void {
     if (this.#isStaging) state.upload!.add(out, bytes);
     else appendGather(this.#kept, bytes);

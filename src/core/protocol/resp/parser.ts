@@ -52,6 +52,8 @@ export class Parser {
   fault = '';
   /** The most bytes of a command that is returned whole. The caller may change it between commands. */
   bytesMax = COMMAND_BYTES_MAX;
+  /** The most bytes of a word that one result `part` has. */
+  partBytesMax = COMMAND_BYTES_MAX;
   size = 0;
   partAt = 0;
   /** The words of an incomplete array that are still unchecked, and the bytes before them. */
@@ -154,7 +156,8 @@ export class Parser {
       this.size = this.#number;
       return 'word';
     }
-    const skipped = Math.min(this.#skipBytes, end - this.at);
+    const wanted = this.#skipBytes - 2 > this.partBytesMax ? this.partBytesMax : this.#skipBytes;
+    const skipped = Math.min(wanted, end - this.at);
     this.partAt = this.at;
     this.size = Math.min(skipped, Math.max(0, this.#skipBytes - 2));
     this.#skipBytes -= skipped;

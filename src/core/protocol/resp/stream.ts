@@ -18,7 +18,7 @@ import { continueListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction } from './commands/multi.ts';
 import { answer, dispatch, runCommand, submit } from './dispatch.ts';
 import { LongCommand } from './long-command.ts';
-import type { Parsed } from './parser.ts';
+import { COMMAND_BYTES_MAX, type Parsed } from './parser.ts';
 import type { RespState } from './state.ts';
 
 /** Returns the bytes that it may not parse yet. They are part of `bytes`, or nobody else has them. */
@@ -77,6 +77,8 @@ function parse(state: ProtocolState, source: Uint8Array, end: number, out: Proto
   parser.at = 0;
   while (parser.at < end && mayParse(state, out)) {
     parser.bytesMax = out.call.wholeBytesMax - (resp.queue?.bytes ?? 0);
+    // A part fills at most one piece, so that the credit is checked after each.
+    parser.partBytesMax = resp.long?.roomIn(resp) ?? COMMAND_BYTES_MAX;
     let parsed = parser.parse(source, end, out.call.args);
     if (parsed === 'long') resp.long = new LongCommand(out.call, parser.size);
     else if (resp.long !== null) parsed = continueLong(resp, out, source, parsed);

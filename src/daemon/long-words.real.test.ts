@@ -7,7 +7,7 @@ import { stageOfTest } from '../runtime/testing/stage.ts';
 
 const stage = stageOfTest();
 
-test('a follower takes long words, and every node returns them', { timeout: 180_000 }, async () => {
+test('a follower takes long words, and every node returns them', async () => {
   await stage.boot(3, { knobs: { electionTimeoutMs: 3_000, requestTimeoutMs: 60_000 } });
   await stage.settle();
   const clients = [1, 2, 3].map(

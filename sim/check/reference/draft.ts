@@ -270,7 +270,7 @@ export class Draft {
   /** A part of an upload lies in blocks, however short it is. */
   putPart(key: string, value: string, deadline: number): void {
     let blockBytes = this.find(key, CATALOG)?.blockBytes ?? 0;
-    blockBytes ||= Math.min(4096, 2 ** Math.floor(Math.log2(this.settings.named.pieceThreshold)));
+    blockBytes ||= Math.min(4096, 1 << (31 - Math.clz32(this.settings.named.pieceThreshold)));
     this.#store({ database: CATALOG, key }, { value, deadline, blockBytes });
   }
 

@@ -10,20 +10,17 @@ import { getU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { lengthOfBlocks, readBlocks } from '../../commands/cells/blocks.ts';
+import { blockBytesIn, lengthOfBlocks, readBlocks } from '../../commands/cells/blocks.ts';
+import type { Collection } from '../../commands/collection.ts';
 import { ASKS } from '../../commands/payload.ts';
-import {
-  IS_STRING,
-  PIECE_BYTES_MAX,
-  partName,
-  SHARED_PART,
-  STAGED_WORD,
-  UPLOAD,
-} from '../../commands/pieces.ts';
+import { IS_STRING, partName, SHARED_PART, STAGED_WORD, UPLOAD } from '../../commands/pieces.ts';
 import { CATALOG } from '../../types.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
 import type { ListReader } from './payload-reader.ts';
+
+/** The bytes of a part that are written or read between two pauses. */
+export const stepBytesOf = (part: Collection): number => 16 * blockBytesIn(part);
 
 export function findPart(draft: Draft, upload: Uint8Array, part: number): DraftKey {
   const name = partName(upload, part);
@@ -105,7 +102,7 @@ export class StagedWords {
           this.#strings.set(this.#at++, part);
         } else {
           for (const end = read + length; read < end;) {
-            const to = Math.min(end, read + PIECE_BYTES_MAX);
+            const to = Math.min(end, read + stepBytesOf(draft.collections.of(shared!)));
             this.#append(this.#read(shared!, read, to));
             read = to;
             if (draft.budget.isSpent) yield;

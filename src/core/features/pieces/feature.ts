@@ -10,12 +10,7 @@
 import { getU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
-import {
-  blockBytesOf,
-  growBlocks,
-  lengthOfBlocks,
-  writeBlocks,
-} from '../../commands/cells/blocks.ts';
+import { blockBytesOf, growBlocks, lengthOfBlocks } from '../../commands/cells/blocks.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { PIECE_BYTES_MAX, partName, UPLOAD } from '../../commands/pieces.ts';
@@ -23,7 +18,8 @@ import { COMMAND, commands, FREES, GROWS, NO_KEY, type Run, SHALLOW } from '../.
 import { LONG_STRING } from '../../commands/value-types.ts';
 import { inGroup } from '../../commands/whole-group.ts';
 import { draftOf, storeOf } from '../../engine/transactions/call.ts';
-import { findPart } from '../../engine/transactions/staged-words.ts';
+import { writeToBlocks } from '../../engine/transactions/draft-values.ts';
+import { findPart, stepBytesOf } from '../../engine/transactions/staged-words.ts';
 import { stringBytesMaxOf } from '../../settings.ts';
 import type { Feature } from '../feature.ts';
 
@@ -46,7 +42,7 @@ function storedParts(keys: KeySpace, upload: Uint8Array): StringKey[] {
   return parts.filter(({ exists }) => exists);
 }
 
-const add: Run = (args, keys, out) => {
+const add: Run = function* (args, keys, out) {
   const [upload, piece] = [args.view(3), args.view(6)];
   const [part, offset] = [args.integer(4) ?? -1, args.integer(5) ?? -1];
   const { settings } = keys.group;
@@ -58,9 +54,10 @@ const add: Run = (args, keys, out) => {
   const string = draft.collections.ofType(findPart(draft, upload, part), LONG_STRING)!;
   const length = string.exists ? lengthOfBlocks(string) : 0;
   if (offset > length) return out.error('ERR an earlier piece is missing');
-  if (end > length) {
-    growBlocks(string, end, blockBytesOf(settings));
-    writeBlocks(string, length, piece.subarray(length - offset));
+  if (end > length) growBlocks(string, end, blockBytesOf(settings));
+  for (let at = length; at < end; at += stepBytesOf(string)) {
+    writeToBlocks(draft, string, at, piece.subarray(at - offset).subarray(0, stepBytesOf(string)));
+    if (keys.isDue) yield;
   }
   for (const key of storedParts(keys, upload)) keys.expireIn(key, getU32BE(upload, UPLOAD.IDLE_MS));
   out.raw('+OK\r\n');

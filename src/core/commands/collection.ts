@@ -81,6 +81,8 @@ export interface ValueSearch {
   /** The rank of the next cell, and the number of cells that the search may still visit. They must exist. */
   rank: number;
   left: number;
+  /** The next cells are in the CPU's cache while `left` is above this number. It starts as `left`. */
+  prefetchedTo: number;
   /** The CRC of the whole value, and those of its pieces, as far as the search has needed them. Both start empty. */
   readonly crcs: number[];
   readonly pieceCrcs: number[];

@@ -30,6 +30,7 @@ import { UNIT_BYTES } from '../table/blocks.ts';
 import { PageHash } from '../table/key-hash.ts';
 import type { LargeKeys } from '../table/large-keys.ts';
 import { allocateRecord } from '../table/large-records.ts';
+import { prefetchPages } from '../table/prefetch.ts';
 import {
   CRC_AT,
   HEAD_ONLY,
@@ -187,6 +188,11 @@ export class Pages {
 
   blobAt(address: number, length: number): number {
     return this.slab.offsetAt(address) + (isLarge(length) ? LARGE_VALUE_AT : VALUE_AT);
+  }
+
+  /** Makes `mayHaveCrc` faster for the first `count` ids, which it overwrites. */
+  prefetch(ids: Uint32Array, count: number): void {
+    prefetchPages(this.#table(), ids, count);
   }
 
   /** False: the blob's bytes have another CRC. It reads only the head of the record, which a stub has too. */

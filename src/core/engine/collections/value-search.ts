@@ -5,10 +5,17 @@ import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { ValueSearch } from '../../commands/collection.ts';
 import type { Cursor } from './cursor.ts';
-import { BLOB_LENGTH, CELL_HEAD_BYTES, pieceBytesOf } from './page.ts';
+import {
+  BLOB_LENGTH,
+  CELL_HEAD_BYTES,
+  LEAF_CELLS_MAX,
+  PAGED_PARTS_BYTES_MAX,
+  pieceBytesOf,
+} from './page.ts';
 
 /** The offsets of the cells up to the cursor, for a search towards the start. It holds nothing between calls. */
 const OFFSETS = new Int32Array(256);
+const IDS = new Uint32Array(LEAF_CELLS_MAX);
 
 /**
  * Moves the cursor and the search from `search.rank` to the next cell of that leaf which may have the value.
@@ -18,6 +25,8 @@ export function moveToCandidate(cursor: Cursor, search: ValueSearch): boolean {
   cursor.moveTo(search.rank);
   const { leaf, end, index } = cursor;
   const { isDown, left } = search;
+  if (left <= search.prefetchedTo && search.value.bytes > PAGED_PARTS_BYTES_MAX)
+    prefetchBlobs(cursor, search);
   let { at } = cursor;
   let passed = 0;
   for (let n = 0, cell = cursor.start; isDown && n < index; cell += getU16(leaf, cell)) {
@@ -33,6 +42,20 @@ export function moveToCandidate(cursor: Cursor, search: ValueSearch): boolean {
   search.rank += isDown ? -passed : passed;
   search.left -= passed;
   return at < end && passed < left;
+}
+
+/** The blobs of a leaf lie anywhere in memory, and waiting for one after the other would take most of the search. */
+function prefetchBlobs({ leaf, start, at, end, space }: Cursor, search: ValueSearch): void {
+  let count = 0;
+  search.prefetchedTo = search.left;
+  const to = search.isDown ? at + 1 : end;
+  for (let cell = search.isDown ? start : at; cell < to; cell += getU16(leaf, cell)) {
+    search.prefetchedTo--;
+    if (getU16(leaf, cell + 2) === 0) continue;
+    const length = getU32(leaf, cell + CELL_HEAD_BYTES + 4) & BLOB_LENGTH;
+    if (length === search.value.bytes) IDS[count++] = getU32(leaf, cell + CELL_HEAD_BYTES);
+  }
+  if (count > 1) space.pages.prefetch(IDS, count);
 }
 
 function mayHaveValue({ leaf, space }: Cursor, at: number, search: ValueSearch): boolean {

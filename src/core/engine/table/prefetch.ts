@@ -1,6 +1,7 @@
 /** Fills a table's look-ahead (look-ahead.ts), natively or in TypeScript. */
 import { Wyhash } from '../../../base/hash.ts';
 import type { KeyLookup } from '../../../base/key-lookup.ts';
+import { PageHash } from './key-hash.ts';
 import { shardOf } from './shard.ts';
 import type { Table } from './table.ts';
 
@@ -49,6 +50,21 @@ function readAhead(table: Table, bytes: Uint8Array): void {
   }
   for (let row = 0; row < count; row++) address[row] = addressNear(table, high[row]!);
   for (let row = 0; row < count; row++) touched ^= slab.prefetch(address[row]!);
+  ahead.touched = touched;
+}
+
+/** Touches the heads of the records with these ids in the table of pages, so that their cache misses overlap. It overwrites the ids. */
+export function prefetchPages(table: Table, ids: Uint32Array, count: number): void {
+  const { ahead, shards, slab } = table;
+  let touched = 0;
+  for (let row = 0; row < count; row++) {
+    const high = PageHash.highOf(ids[row]!);
+    const shard = shards[shardOf(high)]!;
+    touched ^= shard.slots[2 * shard.home(high)]!;
+  }
+  for (let row = 0; row < count; row++) ids[row] = addressNear(table, PageHash.highOf(ids[row]!));
+  for (let row = 0; row < count; row++)
+    touched ^= slab.bytesAt(ids[row]!)[slab.offsetAt(ids[row]!)]!;
   ahead.touched = touched;
 }
 

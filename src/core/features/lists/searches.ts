@@ -15,7 +15,15 @@ import { LIST } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 
 function searchOf({ count }: Cells, value: Span, isDown: boolean, left = count): ValueSearch {
-  return { value, isDown, rank: isDown ? count - 1 : 0, left, crcs: [], pieceCrcs: [] };
+  return {
+    value,
+    isDown,
+    rank: isDown ? count - 1 : 0,
+    left,
+    prefetchedTo: left,
+    crcs: [],
+    pieceCrcs: [],
+  };
 }
 
 /** Calls `onMatch` at each element that has the value, until that returns false. It may remove the element. */

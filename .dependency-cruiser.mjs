@@ -66,7 +66,8 @@ export const NODE_ORDER = [
   ...NODE_STATE_FOLDERS,
   ...['metrics', 'raft-trace', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
-  ...['entries', 'repair', 'script-effects', 'snapshots', 'values', 'replicas', 'membership'],
+  ...['entries', 'repair', 'script-effects', 'snapshots', 'values', 'streaming'],
+  ...['replicas', 'membership'],
   'placement',
   ...[
     'pubsub',

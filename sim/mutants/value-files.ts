@@ -10,8 +10,8 @@ export const VALUE_FILE_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/values/garbage.ts',
-        find: 'dead.filter((file) => !named.has(file));',
-        replace: 'dead;',
+        find: '!named.has(file) && ',
+        replace: '',
       },
     ],
   },

@@ -9,7 +9,7 @@ export const VECTOR_MUTANTS = mutantsOf('cluster', [
     note: 'a postponed search measures the newer vectors of the documents that have changed',
     edits: [
       {
-        file: 'src/core/features/search/moments/moment.ts',
+        file: 'src/core/features/search/moments/sliced-read.ts',
         find: '    this.changed.add(document);',
         replace: '',
       },
@@ -23,10 +23,9 @@ export const VECTOR_MUTANTS = mutantsOf('cluster', [
     note: 'a postponed search reads a page as a later write has left it',
     edits: [
       {
-        file: 'src/core/features/search/moments/moment.ts',
-        find: 'this.#keptPages.get(id) ?? this.#readUnchanged(id)',
-        replace:
-          '(this.#store.pages.addressOf(id) === 0 ? this.#keptPages.get(id)! : this.#readUnchanged(id))',
+        file: 'src/core/engine/moments/moment.ts',
+        find: 'const kept = this.keptPage(id);',
+        replace: 'const kept = pages.addressOf(id) === 0 ? this.keptPage(id) : null;',
       },
     ],
   },
@@ -37,10 +36,10 @@ export const VECTOR_MUTANTS = mutantsOf('cluster', [
     note: 'a postponed search returns the newer fields of the documents that still exist',
     edits: [
       {
-        file: 'src/core/features/search/moments/moment.ts',
-        find: 'const kept = this.#keptValues.get(name);',
+        file: 'src/core/features/search/moments/sliced-read.ts',
+        find: 'const kept = moment.keptKey(0, name);',
         replace:
-          'const old = this.#keptValues.get(name); const kept = key.exists && key.type === old?.value.source[old.value.at] ? undefined : old;',
+          'const old = moment.keptKey(0, name); const kept = key.exists && old !== null && key.type === old.source[moment.headOf(old).valueAt] ? null : old;',
       },
     ],
   },

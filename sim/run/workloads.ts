@@ -4,6 +4,7 @@
  *
  * They start, end and finish in the order of the table, which a seed's course depends on.
  */
+
 import type { Scenario } from '../scenarios/scenario.ts';
 import { startCombinedFeatures } from '../workloads/entries/combined-features.ts';
 import { EdgeCaseCommands } from '../workloads/entries/edge-case-commands.ts';
@@ -24,6 +25,7 @@ import { PubSubClients } from '../workloads/redis/pubsub-clients.ts';
 import { QueueClients } from '../workloads/redis/queue-clients.ts';
 import { RedisClient } from '../workloads/redis/redis-client.ts';
 import { SettingsClient } from '../workloads/redis/settings-client.ts';
+import { SlowReaders } from '../workloads/redis/slow-readers.ts';
 import { SpanningClient } from '../workloads/redis/spanning-clients.ts';
 import { UserClients } from '../workloads/redis/user-clients.ts';
 import { WatchClients } from '../workloads/redis/watch-clients.ts';
@@ -195,6 +197,7 @@ export class Workloads {
       ['calls', this.#calls, 6, this.#draw('calls', CALL_INTERVALS_MS)],
       ['connections', new ConnectionPairs(scenario)],
       ['pieces', this.pieces, 4],
+      ['pieces', new SlowReaders(scenario), 4],
     ];
   }
 

@@ -4,7 +4,7 @@
  *   0  u32 size of the whole command, padding included; a multiple of 8
  *   4  u8  operation
  *   5  u8  flags
- *   6  u8  database, u8 zero
+ *   6  u8  database, u8 zero, or 1 in a read whose reply may be streamed
  *   8  only with SESSION:  u64 session, u64 sequence, u64 lowest unacknowledged sequence
  *   .  u32 key bytes, u32 value bytes, key, value, zero padding to 8
  *
@@ -61,6 +61,9 @@ export const FLAGS_AT = 5;
 
 /** The offset of the database in a command. */
 export const DATABASE_AT = 6;
+
+/** The offset of the mark of a read whose reply may be streamed (ADR 0133). Older versions ignore it. */
+export const MAY_STREAM_AT = 7;
 
 const NO_BYTES = new Uint8Array(0);
 

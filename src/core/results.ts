@@ -140,6 +140,12 @@ export class ResultLane {
     this.valueBytes[row] = 0;
   }
 
+  /** Takes back the last row. */
+  pop(): void {
+    const row = --this.count;
+    if (!this.isShort(row)) this.#used = this.valueAt[row]!;
+  }
+
   /** A view of row `row`'s value; valid until `clear`. */
   value(row: number): Uint8Array {
     assert(row < this.count, 'internal', 'no such row');

@@ -173,6 +173,8 @@ export const STATUS = {
   EXPIRY_PENDING: 5,
   /** Only between nodes: send the read again. The revision is 1 if its command has run, and otherwise 0. */
   POSTPONED: 6,
+  /** Only for a read that is marked so: its reply is streamed (ADR 0133). The value is a result's head and a handle. */
+  STREAMED: 7,
   NOT_AN_INTEGER: 16,
   OUT_OF_RANGE: 17,
   QUOTA_EXCEEDED: 18,

@@ -3,7 +3,6 @@
 import { formatDouble } from '../base/double.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
-import { TX_RESULT_BYTES_MAX } from '../core/transaction.ts';
 import { VALUE_BYTES_MAX } from '../core/types.ts';
 import { copyFuel, FUEL, MEMORY_BYTES, REPLY_DEPTH_MAX } from './limits.ts';
 import { type Lua, TYPE } from './lua.ts';
@@ -220,7 +219,7 @@ export class ReplyWriter {
       }
     }
     lua.pop();
-    if (out.arena.pendingBytes > TX_RESULT_BYTES_MAX) throw OUT_OF_MEMORY;
+    if (out.arena.pendingBytes > out.bytesMax) throw OUT_OF_MEMORY;
   }
 
   #integer(out: RespWriter, value: number): void {

@@ -110,6 +110,8 @@ function servingDeadline(node: NodeState): number {
   let earliest = Math.min(
     node.timersAt,
     node.cache.dueAt,
+    node.streamed.dueAt,
+    node.connections.outlets.dueAt,
     node.redelivery.dueAt,
     node.userWatch.seedAt,
     forwardDeadline(node),

@@ -19,6 +19,7 @@ import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import { entryTerm } from '../core/entry.ts';
 import { DISK_TYPE, decodeStatus } from '../core/formation/codec.ts';
+import { FORWARD_TYPE } from '../core/forward/codec.ts';
 import { allMembers } from '../core/members.ts';
 import {
   CHANNEL,
@@ -69,6 +70,7 @@ import type { NodeState } from './state.ts';
 import { hasDiskSpace, hasVoteSpace } from './storage/disk-space.ts';
 import { stepIdentity } from './storage/identity.ts';
 import { hasLogSpace, reservedBytes } from './storage/log-limits.ts';
+import { receiveAboutPieces } from './streaming/step.ts';
 import { paceLoad } from './values/step.ts';
 import { isAboutValue, receiveAboutValue } from './values/supply.ts';
 import { taskCompleted } from './values/tasks.ts';
@@ -328,7 +330,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         if (group !== null) receiveSnapshotMessage(node, group, view, from);
         break;
       case CHANNEL.FORWARD:
-        receiveForward(node, view, from);
+        if (view.type === FORWARD_TYPE.PIECE_QUESTION || view.type === FORWARD_TYPE.PIECE)
+          receiveAboutPieces(node, view, from);
+        else receiveForward(node, view, from);
         break;
       case CHANNEL.FORMATION:
         receiveStatus(node, view, from);

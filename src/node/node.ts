@@ -70,6 +70,8 @@ import { DiskSpace } from './storage/disk-space.ts';
 import { startIdentity } from './storage/identity.ts';
 import { LogCredit } from './storage/log-credit.ts';
 import { MemoryRoom } from './storage/memory-room.ts';
+import { serveRead } from './streaming/served-read.ts';
+import { openSource } from './streaming/step.ts';
 import { turn } from './turn.ts';
 import { stopAtDamage } from './values/damage.ts';
 import { ValueWork } from './values/state.ts';
@@ -116,6 +118,8 @@ export class Node implements NodeDriver {
       frame: newPeerFrameView(),
       diskRouter: new DiskRouter(ports.disk, ports.values),
       values: new ValueWork(),
+      streamed: { served: new Map(), lastNumber: 0, remote: new Set(), dueAt: NEVER },
+      adoptRead: (read) => serveRead(state, read),
       identity: identity.init({
         nodeId: config.id,
         dataPrefixes: ['wal-', 'snapshot-', 'values-'],
@@ -242,7 +246,8 @@ export class Node implements NodeDriver {
       timings: new Timings([...roster.links.keys()], stopwatch),
     };
     this.state = expectChanges(state);
-    const { logins } = state.connections;
+    const { logins, outlets } = state.connections;
+    outlets.open = (handle) => openSource(state, handle);
     logins.users.firstUsers = config.firstUsers;
     logins.accessControl.isProtected = config.isProtected;
     logins.load('', 0);

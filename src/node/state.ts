@@ -27,6 +27,7 @@ import type { EffectsFields } from './script-effects/view.ts';
 import type { SnapshotsFields } from './snapshots/view.ts';
 import type { SpreadingFields } from './spreading/view.ts';
 import type { StorageFields } from './storage/view.ts';
+import type { StreamingFields } from './streaming/view.ts';
 import type { ValuesFields } from './values/view.ts';
 import type { WaitersFields } from './waiters/view.ts';
 import type { WatchFields } from './watch/view.ts';
@@ -50,6 +51,7 @@ export interface NodeState
     EffectsFields,
     SnapshotsFields,
     ValuesFields,
+    StreamingFields,
     ReplicasFields,
     MembershipFields,
     PubsubFields,

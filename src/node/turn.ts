@@ -7,7 +7,7 @@
  * decide. The steps under `isHousekeeping` run only when they may have work (housekeeping.ts).
  */
 
-import type { Millis } from '../base/units.ts';
+import { type Millis, NEVER } from '../base/units.ts';
 import { applyCommitted } from './apply.ts';
 import { serveCache } from './cache/step.ts';
 import { hasSeveralGroups } from './common.ts';
@@ -58,6 +58,7 @@ import { watchDiskSpace } from './storage/disk-space.ts';
 import { watchMemory } from './storage/memory-room.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
 import { forgetRooms, watchRoom } from './storage/room.ts';
+import { serveStreams } from './streaming/step.ts';
 import { followValueWaits, prefetchLogged } from './values/prefetch.ts';
 import { moveValues } from './values/step.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
@@ -142,6 +143,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (node.etcd !== null) serveCalls(node); // its reads, watchers and replies
   serveFeeds(node); // exchange what entries did with nodes that lack their group
   followChanges(node); // note the changed keys that clients wait for
+  if (node.streamed.dueAt < NEVER || node.connections.outlets.dueAt < NEVER) serveStreams(node); // long replies
   sendServedReplies(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients
   if (node.usesWatch) serveWatchers(node); // send changes to watchers, and invalidations to caches

@@ -16,6 +16,8 @@ export type CloseCause =
   | 'rights'
   | 'missed-messages'
   | 'wait-ended'
+  | 'reply-outdated'
+  | 'reply-lost'
   | 'removed'
   | 'cut-off'
   | 'stopping';

@@ -1,4 +1,5 @@
 /** From level 5 on, a consumer that is far behind gets what fits, and then the rest. */
+
 import { expect, test } from 'vitest';
 import { Replica } from '../../src/core/apply/testing/fixture.ts';
 import {
@@ -8,15 +9,16 @@ import {
   type Words,
 } from '../../src/core/apply/testing/fixture-words.ts';
 import { RESULT_HEAD_BYTES } from '../../src/core/commands/result-reader.ts';
+import { INITIAL_NAMED } from '../../src/core/named-settings.ts';
 import { RespReader, type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import { type Settings, STATUS } from '../../src/core/types.ts';
 
 const MIB = 2 ** 20;
 const READ = 'XREADGROUP GROUP g c STREAMS';
 
-/** Each stream has entries of these sizes, with the ids 1, 2 and so on. */
+/** Each stream has entries of these sizes, with the ids 1, 2 and so on. At level 8 a reply has 15 MiB. */
 function filled(streams: Record<string, number[]>, settings: Partial<Settings> = {}): Replica {
-  const replica = Replica.formed(settings, { regionBytes: 16 * MIB });
+  const replica = Replica.formed({ featureLevel: 8, ...settings }, { regionBytes: 16 * MIB });
   for (const [key, sizes] of Object.entries(streams)) {
     reply(replica, `XGROUP CREATE ${key} g 0 MKSTREAM`);
     for (const [n, size] of sizes.entries()) {
@@ -87,6 +89,17 @@ test('a page of HSCAN ends early if earlier commands have left little room', () 
   const [cursor, page] = ask(replica, 'XRANGE s - +', 'HSCAN h 0')[1]!.items;
   expect(page!.items.length).toBe(2);
   expect(ask(replica, `HSCAN h ${textOf(cursor!)}`)[0]!.items[1]!.items.length).toBe(4);
+});
+
+test('from level 9 on, a reply has a third of request-memory, and its error says so', () => {
+  const named = { ...INITIAL_NAMED, requestMemoryBytes: 66 * MIB };
+  const replica = filled({ s: new Array(5).fill(5 * MIB) }, { featureLevel: 9, named });
+  expect(read(replica, `${READ} s >`)).toBe('s 1 2 3 4');
+  expect(idsOf(ask(replica, 'XRANGE s - 4')[0]!)).toBe('1 2 3 4');
+  expect(replica.one(call('XRANGE s - +'))).toMatchObject({
+    status: STATUS.TRANSACTION_TOO_LARGE,
+    value: `this reply may have ${22 * MIB} bytes, which is a third of request-memory`,
+  });
 });
 
 test('level 4 refuses a reply that does not fit', () => {

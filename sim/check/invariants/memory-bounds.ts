@@ -30,6 +30,8 @@ const CONTENT: ReadonlySet<string> = new Set([
   'ahead',
   // Request columns, sized by the busiest turn.
   ...['error', 'requester'],
+  // Only a streamed reply shows a connection's columns, which are sized by its longest pipeline.
+  'slots',
 ]);
 /** More request columns. Fields with these names are skipped only if they hold numbers. */
 const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'slot']);

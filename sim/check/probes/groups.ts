@@ -112,8 +112,8 @@ export function observeGroup(group: Group, seen: GroupSeen, context: ProbeContex
   observeLog(raft, seen, context);
   observeConfiguration(group, seen, context);
   observeState(group, seen, context);
-  for (const { moment } of searchOf(group.store).postponed.kept)
-    context.probes.sometimes('search-outlasted-write', moment.changed.size > 0);
+  for (const { changed } of searchOf(group.store).postponed.kept)
+    context.probes.sometimes('search-outlasted-write', changed.size > 0);
 }
 
 function changedRole(group: Group, seen: GroupSeen, context: ProbeContext): void {

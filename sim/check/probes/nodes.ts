@@ -14,6 +14,7 @@ import { awaitsRepair } from '../../../src/node/apply.ts';
 import type { Phase } from '../../../src/node/charts/lifecycle.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { awaitsRecord } from '../../../src/node/script-effects/follower.ts';
+import { MergedSource } from '../../../src/node/spreading/merged-source.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { awaitsValues } from '../../../src/node/values/prefetch.ts';
 import type { ProbeLedger } from './ledger.ts';
@@ -66,6 +67,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
   probes.sometimes('etcd-range-in-parts', (state.etcd?.reads.largeRanges ?? 0) > 0);
   observeReads(state, seen, probes);
   observeScripts(state, seen, probes);
+  if (connections.outlets.all.size > 0) observeStreamed(state, probes);
   if (state.space.memory.spill !== 'off') observeValues(state, probes);
   const { reads } = storeOut;
   for (let row = 0; row < reads.count; row++) probes.sometimes('answer-short', reads.isShort(row));
@@ -234,4 +236,19 @@ export function observeRecovery(
   const isThere = index > 0 && lastIndex(raft.log) >= index;
   const isHeld = isThere && termAt(raft.log, index as Parameters<typeof termAt>[1]) === term;
   probes.sometimes('crash-between-persist-and-send', isHeld);
+}
+
+function observeStreamed(
+  { connections, streamed, groups, now }: NodeState,
+  probes: ProbeLedger,
+): void {
+  for (const { connection, source, readAt } of connections.outlets.all) {
+    if (connection.outlet === null) continue;
+    probes.sometimes('reply-streamed', true);
+    probes.sometimes('reply-awaited-reader', readAt < now);
+    probes.sometimes('reply-pulled', streamed.remote.size > 0);
+    probes.sometimes('replies-merged', source instanceof MergedSource);
+  }
+  for (const { reader, keptBytes } of groups.flatMap(({ store }) => store.moments.all))
+    probes.sometimes('reply-outlasted-write', !reader.canRestart && keptBytes > 0);
 }

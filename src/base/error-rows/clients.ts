@@ -96,7 +96,7 @@ export const REQUESTS = {
   ),
   TRANSACTION_TOO_LARGE: notApplied(
     EXIT.ERROR,
-    'The request exceeds 16 MiB, its result 15 MiB, the data that it writes or lists 128 MiB, the memory that `request-memory` allows, or the limit on its work for search indexes.',
+    'The request exceeds 16 MiB, its reply a third of `request-memory`, the data that it writes or lists 128 MiB, the memory that `request-memory` allows, or the limit on its work for search indexes.',
     'Split it into several requests. If the nodes have got more memory, raise `request-memory`.',
   ),
   DOCUMENT_TOO_LARGE: notApplied(

@@ -43,7 +43,7 @@ export function interrupt(
   return true;
 }
 
-function dropRequest(state: StoreState): void {
+export function dropRequest(state: StoreState): void {
   const context = state.scratch.transaction;
   const { progress, draft, call, list } = context;
   progress.phase = PHASE.IDLE;

@@ -7,14 +7,23 @@
  * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
  *    words (transactions/words.ts).
  * 4. A long read may be POSTPONED (`Postponed` in engine/roles.ts).
+ *    One whose reply outgrows a bound may begin again as STREAMED (streaming.ts).
  * 5. A read that meets a damaged value pauses and starts again, or fails (interruptions.ts).
  *
  * An invalid read is MALFORMED.
  */
 
 import { WORK } from '../budget/budget.ts';
+import type { Job } from '../budget/job.ts';
 import { SINCE } from '../capabilities.ts';
-import { COMMAND_FLAG, type CommandView, LABEL_BYTES, readCommand, sizeAt } from '../command.ts';
+import {
+  COMMAND_FLAG,
+  type CommandView,
+  LABEL_BYTES,
+  MAY_STREAM_AT,
+  readCommand,
+  sizeAt,
+} from '../command.ts';
 import { TYPE } from '../commands/collection.ts';
 import { hasCapability, hasLeaseClock, select } from '../engine/databases.ts';
 import type { Paused, ReadBatch, ReadTimes, StoreOut, StoreState } from '../engine/state.ts';
@@ -34,6 +43,7 @@ import { pushLongString } from './native-writes.ts';
 import { runRequest } from './shortcuts/entrance.ts';
 import { releaseKey } from './shortcuts/held-key.ts';
 import { mgetWords, tryMget } from './shortcuts/mget.ts';
+import { streamIfLong } from './streaming.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -46,6 +56,8 @@ export class ReadCursor implements Paused {
   /** The read before `#next` has begun at this offset, and has not ended. Between steps, it is a transaction that has paused. */
   #isInRead = false;
   #begunAt = 0;
+  /** The running read is becoming a streamed one. */
+  #opening: Job | null = null;
 
   constructor(batch: ReadBatch) {
     this.#batch = batch;
@@ -146,7 +158,7 @@ export class ReadCursor implements Paused {
     if (table.ahead.mgetKeys[row] !== 0) return tryMget(state, this.#batch.bytes, row, lane);
     const isLocated = table.findRow(this.#batch.bytes, row);
     if (state.hooks.uses !== null && isLocated) state.hooks.uses.readAhead(table, row);
-    pushRecord(state, isLocated, lane);
+    if (!pushRecord(state, isLocated, lane, true)) return false;
     state.budget.spent += WORK.KEY + (isLocated ? state.scratch.record.valueBytes : 0);
     return true;
   }
@@ -170,17 +182,31 @@ export class ReadCursor implements Paused {
 
   #resume(state: StoreState, lane: ResultLane): boolean {
     const { postponed } = state.hooks;
+    if (this.#opening !== null) return this.#open();
     if (postponed === null || postponed.running === null) resumeTransaction(state, lane);
     else postponed.resume(lane);
     return this.#hasEnded(state, lane);
   }
 
-  #hasEnded({ scratch, budget, hooks }: StoreState, lane: ResultLane): boolean {
+  #hasEnded(state: StoreState, lane: ResultLane): boolean {
+    const { scratch, budget, hooks, settings } = state;
     const isInAttempt = hooks.postponed !== null && hooks.postponed.running !== null;
     this.#isInRead = isInAttempt || scratch.transaction.progress.phase !== PHASE.IDLE;
-    if (this.#isInRead) return false;
-    budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
-    return true;
+    const bytes = this.#isInRead ? 0 : lane.valueBytes[lane.count - 1]!;
+    if (!this.#isInRead) budget.spent += WORK.KEY + bytes;
+    const isShort =
+      !this.#isInRead &&
+      lane.status[lane.count - 1]! < STATUS.VALUE_TOO_LARGE &&
+      (bytes === 0 || bytes <= settings!.named.pieceThreshold);
+    if (isShort || this.#batch.bytes[this.#begunAt + MAY_STREAM_AT] === 0) return !this.#isInRead;
+    this.#opening = streamIfLong(state, this.#batch, this.#begunAt, lane);
+    return this.#opening === null ? !this.#isInRead : this.#open();
+  }
+
+  #open(): boolean {
+    this.#isInRead = this.#opening!.next().done !== true;
+    if (!this.#isInRead) this.#opening = null;
+    return !this.#isInRead;
   }
 }
 
@@ -264,16 +290,24 @@ function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   pushRecord(state, isLocated, lane);
 }
 
-function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): void {
+/** False: it has pushed nothing, because `isDirect` leaves a typed record to the general way, which may stream it. */
+function pushRecord(
+  state: StoreState,
+  isLocated: boolean,
+  lane: ResultLane,
+  isDirect = false,
+): boolean {
   const { record, transaction } = state.scratch;
   if (readIfLive(state, isLocated)) {
     const isDue = hasPassed(state.leaseClock.deadlineOf(record), transaction.sentAt);
     if (isDue) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
+    else if (record.isTyped && isDirect) return false;
     else if (record.isTyped) pushTyped(state, lane);
     else lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);
   } else {
     lane.push(STATUS.NOT_FOUND, 0, NONE, 0, 0);
   }
+  return true;
 }
 
 /** Answers the GET of the typed record in `scratch.record`. Only a draft can read blocks. */

@@ -53,6 +53,8 @@ export interface KeySpace extends RequestMeter {
   /** What a request that drains a queue may still add to the quota. It can be negative. */
   readonly spareBytes: number;
   readonly isInScript: boolean;
+  /** What the command has written is sent at each yield, so it cannot go back to a mark (ADR 0133). */
+  readonly isStreamed: boolean;
   /** It is the only command of a request that is not in the log. Its work may differ between replicas. */
   readonly isLoneRead: boolean;
   /** This group has all keys. */

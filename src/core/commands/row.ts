@@ -308,6 +308,11 @@ const DEFAULT_TRAITS = {
    * other requests run between them (ADR 0121).
    */
   isPostponable: false,
+  /**
+   * With READS: whether these words make it write stored values strictly in order, so that its reply may be
+   * streamed (ADR 0133). It may read only the keys that it names, and runs `inPieces` or `run`. Null: never.
+   */
+  streams: null as ((args: Arguments) => boolean) | null,
   /** Finds the cursor that its words ask for. A Redis client's node then hands out the reply in pages. */
   cursorOf: null as ((args: Arguments) => CursorOptions | null) | null,
   /** With PUBLISHES: the channel is a shard channel, which belongs to a group as a key does. */
@@ -395,6 +400,9 @@ type Scope =
   | 'channels'
   | 'patterns'
   | 'libraries';
+
+/** For a command whose reply may be streamed, whatever its words. */
+export const STREAMED = { streams: (): boolean => true } as const;
 
 /** For a command that only asks about a key. */
 export const NO_USE = { isUse: false } as const;

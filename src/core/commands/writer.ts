@@ -4,9 +4,11 @@
  *
  * Strings have one character for each byte. RESP3 differs only in nulls, booleans, doubles, maps, sets and text.
  */
+
 import { putDigits } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../arena.ts';
+import { TX_RESULT_BYTES_MAX } from '../transaction.ts';
 import type { Span } from './collection.ts';
 
 const CR = 13;
@@ -19,6 +21,8 @@ export class RespWriter {
   readonly arena = new Arena();
   /** The version of the reply that is being written. */
   isResp3 = false;
+  /** In a store: the most bytes that the running request may reply with. */
+  bytesMax = TX_RESULT_BYTES_MAX;
 
   /** Writes `text` as it is. */
   raw(text: string): void {

@@ -83,7 +83,7 @@ export type Hooks = { readonly [Name in keyof Offer]-?: NonNullable<Offer[Name]>
 /** Asks all features again which hooks they need. It is too slow for every request. */
 export function renewHooks(state: StoreState): void {
   const offers = state.config.features.flatMap(({ hooks }) => hooks?.(state) ?? []);
-  Object.assign(state.hooks, joinHooks(offers));
+  Object.assign(state.hooks, joinHooks([state.moments.hooks, ...offers]));
 }
 
 export function joinHooks(offers: readonly Offer[]): Hooks {

@@ -4,7 +4,7 @@ import { SINCE } from '../capabilities.ts';
 import { CELL_PART_BYTES_MAX } from '../commands/collection.ts';
 import { valueBytesMaxOf } from '../settings.ts';
 import { type Settings, VALUE_BYTES_MAX } from '../types.ts';
-import { workBytesMaxOf } from './quota/request-memory.ts';
+import { replyBytesMaxOf, workBytesMaxOf } from './quota/request-memory.ts';
 import { bucketsMaxOf } from './removals.ts';
 import type { StoreState } from './state.ts';
 
@@ -23,5 +23,6 @@ export function setSettings(state: StoreState, settings: Settings): void {
   state.plainBytesMax = hasPieces
     ? Math.min(settings.named.pieceThreshold, settings.named.protoMaxBulkLen)
     : VALUE_BYTES_MAX;
+  state.replyBytesMax = replyBytesMaxOf(settings);
   state.hooks.settingsSet?.(state, before);
 }

@@ -14,7 +14,7 @@ import type { FindCommand } from '../commands/lookup.ts';
 import type { Command } from '../commands/row.ts';
 import type { Lineage } from '../lineage.ts';
 import { type Headroom, ResultLane } from '../results.ts';
-import { TX_WORK_BYTES_MAX } from '../transaction.ts';
+import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../transaction.ts';
 import { type Configuration, type Settings, type SnapshotMeta, VALUE_BYTES_MAX } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
 import type { ValueId } from './cold/value-id.ts';
@@ -26,6 +26,7 @@ import type { History } from './history.ts';
 import { type Hooks, joinHooks, type Operation, renewHooks, type StoreFeature } from './hooks.ts';
 import { LeaseClock } from './lease-clock.ts';
 import type { MessageTarget } from './messages.ts';
+import { MomentKeeper } from './moments/keeper.ts';
 import type { Notifier } from './notifier.ts';
 import type { QuotaRefusal } from './quota/refusals.ts';
 import { StoreCeilings } from './quota/store-ceilings.ts';
@@ -161,6 +162,8 @@ export interface StoreState {
   /** What features need to hear of now, and their own states (hooks.ts). */
   readonly hooks: Hooks;
   readonly featureStates: unknown[];
+  /** What long reads see while writes go on. */
+  readonly moments: MomentKeeper;
   /** The features' operations by their codes. */
   readonly operations: ReadonlyMap<number, Operation>;
   /** The logical bytes beyond which writes are refused. It is the quota, unless a feature lowers it. */
@@ -192,6 +195,8 @@ export interface StoreState {
   valueBytesMax: number;
   /** The longest string that is written in one piece. It follows from the settings too. */
   plainBytesMax: number;
+  /** The limit on a reply that is built in one piece. It follows from the settings too. */
+  replyBytesMax: number;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   /** Snapshots begun so far. */
@@ -345,6 +350,7 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     pages: null,
     hooks: joinHooks([]),
     featureStates: [],
+    moments: new MomentKeeper(() => state as StoreState),
     operations: new Map(operations.map((operation) => [operation.code, operation])),
     limitBytes: 0,
     targetBytes: 0,
@@ -363,6 +369,7 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     workBytesMax: TX_WORK_BYTES_MAX,
     valueBytesMax: 0,
     plainBytesMax: VALUE_BYTES_MAX,
+    replyBytesMax: TX_RESULT_BYTES_MAX,
     catalogChanges: 0,
     snapshotCount: 0,
     snapshotAbandoned: false,

@@ -34,6 +34,12 @@ export const FORWARD_TYPE = {
   /** For the barrier (docs/internals/protocol/peers.md#the-barrier). Their bodies are fields too. */
   INDEX_QUESTION: 7,
   INDEX_ANSWER: 8,
+  /** For the pieces of a streamed read (ADR 0133). Their bodies are fields too. */
+  PIECE_QUESTION: 9,
+  PIECE: 10,
+  /** From feature level 9 on, for a reply that exceeds a frame. Their bodies are fields too. */
+  PART_QUESTION: 11,
+  PART: 12,
 } as const;
 export const STREAMS_PER_BOOT = 0x10_0000;
 /** No stream has these nonces, because a boot's nonce is at least 1. */

@@ -46,6 +46,7 @@ import { type LoanOptions, Loans } from './loans.ts';
 import { Logins } from './logins.ts';
 import { feedMonitors } from './monitors.ts';
 import { NativeCommands } from './native-commands.ts';
+import { Outlets } from './outlets.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
 import { ReplySender } from './reply-sender.ts';
@@ -77,6 +78,7 @@ export class Connections {
   readonly http: HttpConnections;
   readonly flow: FlowControl;
   readonly sender: ReplySender;
+  readonly outlets: Outlets;
   readonly #activity: Activity;
   readonly #native: NativeCommands;
   readonly #local: LocalAnswers;
@@ -123,6 +125,7 @@ export class Connections {
       this.logins.accessControl.refusals,
     );
     this.stages = counter.stages;
+    this.outlets = new Outlets(this, options.net, options.limits, counter);
     this.#net = options.net;
     this.#access = options.access;
     this.#limits = options.limits;
@@ -336,6 +339,8 @@ export class Connections {
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
     const connection = this.find(id);
     if (lane.status[row] === STATUS.PIECES_MISSING) this.refuse(id, slot, PIECES_MISSING);
+    if (lane.status[row] === STATUS.STREAMED)
+      this.outlets.complete(connection, slot, lane.value(row));
     if (connection?.slots.complete(slot, lane, row) !== true) return;
     connection.receipts?.completed(slot, lane, row);
     this.markDirty(connection);
@@ -471,17 +476,30 @@ export class Connections {
     const limit = connection.isHalfClosed
       ? this.#limits.unsentBytesMax
       : unsentLimit(connection, this.#limits);
-    if (this.#net.unsentBytes(id) >= Math.min(PUSHED_BYTES_MAX, limit) + spareBytes) {
+    const { outlet } = connection;
+    if (
+      (outlet?.pushedBytes ?? this.#net.unsentBytes(id)) >=
+      Math.min(PUSHED_BYTES_MAX, limit) + spareBytes
+    ) {
       this.slowReadersClosed++;
       return false;
     }
     for (const bytes of pieces) {
-      this.#net.send(id, bytes);
-      connection.bytesOut += bytes.length;
-      this.#activity.counts.bytesOut += bytes.length;
+      if (outlet === null) this.send(connection, bytes);
+      else {
+        outlet.pushes.push(bytes.slice());
+        outlet.pushedBytes += bytes.length;
+      }
     }
-    this.markDirty(connection);
     return true;
+  }
+
+  /** Sends bytes outside of a flush. */
+  send(connection: Connection, bytes: Uint8Array): void {
+    this.#net.send(connection.id, bytes);
+    connection.bytesOut += bytes.length;
+    this.#activity.counts.bytesOut += bytes.length;
+    this.markDirty(connection);
   }
 
   /** A Redis client has been pushed the reply that it waited for, or its pause has ended. */

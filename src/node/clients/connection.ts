@@ -9,6 +9,7 @@ import type { ConnectionId } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import { Charges } from './charges.ts';
 import type { Borrower } from './loans.ts';
+import type { Outlet } from './outlets.ts';
 import type { Requester } from './requester.ts';
 import { Slots } from './slots.ts';
 
@@ -108,6 +109,8 @@ export class Connection {
   borrower: Borrower | null = null;
   /** Null until it has sent a pop that the store may hold. */
   receipts: PopReceipts | null = null;
+  /** The streamed reply of which it has got a part. */
+  outlet: Outlet | null = null;
 
   constructor(requester: Requester, now: Millis, address: string) {
     this.id = requester.id;

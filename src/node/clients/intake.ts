@@ -38,6 +38,8 @@ export class Intake {
   openWork = 0;
   /** The part of it that belongs to postponed searches, which the node runs only a few at a time. */
   postponedWork = 0;
+  /** The part of it that belongs to connections with a streamed reply, which have a share of each turn. */
+  streamedWork = 0;
   /** The node is closing, so no request need wait for its client to read. */
   isStopping = false;
   /** The closing node still runs the requests of Redis clients (lifecycle/stopping.ts). */
@@ -140,7 +142,8 @@ export class Intake {
       const mustWait = this.pressure === PRESSURE.ALL_WAIT || connection.unsent > 0;
       return mustWait ? 0 : 1 - connection.openWork;
     }
-    const isCrowded = this.openWork - this.postponedWork >= CROWDED * limits.openWorkMax;
+    const isCrowded =
+      this.openWork - this.postponedWork - this.streamedWork >= CROWDED * limits.openWorkMax;
     const limit = isCrowded ? 1 : limits.openWorkMax;
     return Math.ceil(limit / connection.underestimate) - connection.openWork;
   }

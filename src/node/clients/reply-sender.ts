@@ -53,7 +53,7 @@ export class ReplySender {
         lastWrite ??= lastPossibleWrite(slots);
         isInOrder = this.#chooseWord(connection, slot, lastWrite, now);
       }
-      if (state === SLOT.PENDING || state === SLOT.BUILDING) {
+      if (state === SLOT.PENDING || state >= SLOT.BUILDING) {
         isInOrder = false;
       } else if (state !== SLOT.GONE) {
         if (isInOrder || isAnyOrder) isInOrder = this.#writer.write(connection, slot) && isInOrder;
@@ -84,7 +84,7 @@ export class ReplySender {
     let isBehindPending = false;
     for (let slot = slots.head; slot < slots.tail; slot++) {
       const state = slots.state[slots.at(slot)];
-      isBehindPending ||= state === SLOT.PENDING;
+      isBehindPending ||= state === SLOT.PENDING || state === SLOT.STREAMING;
       if (state !== SLOT.RESULT) continue;
       if (isBehindPending) this.#writer.keep(connection, slot);
       else this.#writer.keepBriefly(connection, slot);

@@ -32,6 +32,8 @@ export const SLOT = {
   GONE: 6,
   /** It is an EXEC that has run, and whose reply is built over several turns (exec-builder.ts). */
   BUILDING: 7,
+  /** It is a read that has run, and whose reply is streamed (outlets.ts). */
+  STREAMING: 8,
 } as const;
 
 /** The group of a request that has parts in several groups, or that waits for requests of other groups. */
@@ -103,9 +105,9 @@ export class Slots {
     const lastPart = this.#partsRun[group] ?? -1;
     for (let slot = this.tail - 1; slot >= this.head && slot > lastPart; slot--) {
       const at = this.at(slot);
-      const state = this.state[at];
+      const state = this.state[at]!;
       const isHere = this.group[at] === group;
-      const hasResult = state === SLOT.RESULT || state === SLOT.KEPT || state === SLOT.BUILDING;
+      const hasResult = state === SLOT.RESULT || state === SLOT.KEPT || state >= SLOT.BUILDING;
       if (isHere && (hasResult || state === SLOT.GONE)) return slot;
       const isUncertain = this.failure[at]?.code === 'UNCERTAIN';
       if (isUncertain && (isHere || this.group[at] === SEVERAL)) return slot;

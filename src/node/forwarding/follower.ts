@@ -52,6 +52,7 @@ import { askForIndex, heldDeadline, holdRead, recallReads } from './follower-rea
 import { endImpatientRows, mayStayInDoubt } from './in-doubt.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
+import { answerPartQuestion, askForPart, receivePart } from './reply-parts.ts';
 import { codeOf, deliverRow, newReplyRow } from './reply-rows.ts';
 import { retryReads } from './retry-reads.ts';
 import { addToStream, closeBatch, outlastsSilence, sendBatch, sendWaiting } from './stream.ts';
@@ -183,6 +184,15 @@ export function receiveForward(node: ForwardingView, view: PeerFrameView, from: 
     case FORWARD_TYPE.REPLY:
       receiveReply(node, route, view, from);
       break;
+    case FORWARD_TYPE.PART_QUESTION:
+      if (replica !== null) answerPartQuestion(node, replica, from, bodyOf(view));
+      break;
+    case FORWARD_TYPE.PART: {
+      const bytes = receivePart(node, route, from, bodyOf(view));
+      if (bytes !== null)
+        receiveReply(node, route, { ...view, bytes, bodyAt: 0, bodyBytes: bytes.length }, from);
+      break;
+    }
     case FORWARD_TYPE.PROGRESS:
       receiveProgress(node, route, view, from);
       break;
@@ -224,7 +234,8 @@ function receiveProgress(
     if (batch.sequence > stream.sentSequence) break;
     const isAnswered = batch.sequence < progress.lowestUnanswered && wasSentBeforeQuery(batch);
     if (batch.sequence > progress.sequence ? hasGap : isAnswered) {
-      sendBatch(node, route, stream, batch);
+      if (batch.parts === null) sendBatch(node, route, stream, batch);
+      else askForPart(node, stream, batch);
     }
   }
 }

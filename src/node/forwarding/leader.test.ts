@@ -30,7 +30,8 @@ function newServed(): ServedStreams {
 function replyTo(valueBytes: readonly number[], kind: 'read' | 'write' = 'read'): Uint8Array {
   const served = newServed();
   const from = { id: 2, store: 's' } as never;
-  const stream = served.stream(from, { id: 0 } as Group, LEADER_STREAM)!;
+  const group = { id: 0, store: { settings: { featureLevel: 8 } } } as Group;
+  const stream = served.stream(from, group, LEADER_STREAM)!;
   const requester = served.open(stream, 1, valueBytes.length);
   const value = new Uint8Array(VALUE_BYTES_MAX);
   for (const [slot, bytes] of valueBytes.entries()) {
@@ -65,7 +66,7 @@ function rowsOf(reply: Uint8Array, count: number): DecodedRow[] {
 
 const fits = (reply: Uint8Array): boolean => !new PeerFrameWriter().wouldExceed(reply.length);
 
-describe('the reply to one batch fits into a frame', () => {
+describe('below feature level 9, the reply to one batch fits into a frame', () => {
   test('a read whose value does not fit is refused', () => {
     const reply = replyTo(Array.from({ length: 100 }, () => 256 * 1024));
     expect(fits(reply)).toBe(true);

@@ -10,7 +10,8 @@
  *    number is kept for the whole term, so a stream survives silence.
  * 4. The reply to a batch must fit into one frame. Each row has reserved space for a number or an
  *    error code. If a value does not fit, a read or failed compare-and-swap is refused, and an
- *    applied write is reported without its value.
+ *    applied write is reported without its value. From feature level 9 on, the values of writes and
+ *    those that need a frame of their own exceed it instead (reply-parts.ts).
  * 5. The same happens to a value that would exceed the stream's cache limit.
  * 6. A change of leader refuses nothing to a follower that can find outcomes in its log
  *    (outcomes.ts). During a transfer its batches are ignored, as if they were lost. A former leader
@@ -18,7 +19,9 @@
  */
 
 import { clearList } from '../../base/lists.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import {
   encodeRequestHead,
   FORWARD_TYPE,
@@ -35,6 +38,7 @@ import { addToBatch } from '../proposals/propose.ts';
 import type { ServedBatch, ServedStream } from '../requests/served-streams.ts';
 import { tellIfBusy } from './busy-notices.ts';
 import { holdsPatientRequests } from './patience.ts';
+import { sendPart } from './reply-parts.ts';
 import type { ForwardingView } from './view.ts';
 
 /** The leader's waiters look for pushes in batches of at most this size. A busy follower's are not worth reading. */
@@ -53,7 +57,9 @@ function sendReply(node: ForwardingView, batch: ServedBatch): void {
   const { stream, reply } = batch;
   if (batch.isTracked && batch.isUnavailable && !isLeading(stream.group)) return;
   const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REPLY, group: stream.group.id };
-  node.peers!.send(stream.from, head, [reply!]);
+  const isLong = batch.spareBytes < 0 && reply!.length > node.config.forwardReplyBytesMax;
+  if (isLong && hasCapability(stream.group.store, SINCE.largeValues)) sendPart(node, batch, 0);
+  else node.peers!.send(stream.from, head, [reply!]);
 }
 
 export function receiveRequest(

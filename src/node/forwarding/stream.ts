@@ -97,6 +97,7 @@ export function closeBatch(node: ExecuteView, route: Route): void {
     waitingClients: 'all',
     passedRows: 0,
     passedBytes: 0,
+    parts: null,
   });
   sendWaiting(node, route, stream);
 }

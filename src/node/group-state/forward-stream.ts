@@ -24,6 +24,8 @@ export interface Outstanding {
   /** The requests that precede a write in our applied log, and their size (forwarding/reads-from-log.ts). */
   passedRows: number;
   passedBytes: number;
+  /** What has come of a reply that exceeds a frame (forwarding/reply-parts.ts). */
+  parts: { readonly bytes: Uint8Array; used: number } | null;
 }
 
 export interface ForwardStream {

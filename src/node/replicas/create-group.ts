@@ -43,6 +43,7 @@ export function newStore(node: CreationView, group: GroupId): StoreState {
     node.storeBudget,
   );
   if (values) store.slab.cold.readNow = (file, offset, into) => values.readNow(file, offset, into);
+  store.moments.adopt = node.adoptRead;
   return store;
 }
 

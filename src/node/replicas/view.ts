@@ -1,3 +1,4 @@
+import type { MomentKeeper } from '../../core/engine/moments/keeper.ts';
 import type { Durability } from '../../core/types.ts';
 import type { CommonView, SharedFields } from '../common.ts';
 import type { RaftStepView, ReplicationFields } from '../replication/view.ts';
@@ -13,13 +14,16 @@ export interface ReplicasFields {
   compactsEtcd: boolean;
   /** A node doubts its copy of the users once it lags, or has no leader, for longer than this. */
   usersLagMsMax: number;
+  /** Takes over a streamed read of any store. */
+  readonly adoptRead: MomentKeeper['adopt'];
 }
 
 /** What it takes to drop a replica (replica-changes.ts). */
 export type DropView = Pick<RequestsFields, 'pausedJob' | 'served'> & CommonView;
 
 /** What it takes to create a replica (create-group.ts). */
-export type CreationView = Pick<SharedFields, 'observer' | 'ports'> &
+export type CreationView = Pick<ReplicasFields, 'adoptRead'> &
+  Pick<SharedFields, 'observer' | 'ports'> &
   Pick<RequestsFields, 'requestTimeout' | 'scriptCosts' | 'storeBudget'> &
   Pick<SpreadingFields, 'crossings'> &
   Pick<ReplicationFields, 'diskRouter' | 'recovery'> &

@@ -8,6 +8,8 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { type GroupId, type LogIndex, type Millis, ZERO_INDEX } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import {
   type ForwardRequest,
   REPLY_HEAD_BYTES,
@@ -142,8 +144,12 @@ export class ServedStreams {
 
   /** The sequence number of the stream's last accepted batch. 0: the stream is unknown. */
   lastSequence(from: Member, group: Group, stream: StreamName): number {
+    return this.find(from, group, stream)?.lastSequence ?? 0;
+  }
+
+  find(from: Member, group: Group, stream: StreamName): ServedStream | null {
     const known = this.#streams.get(keyOf(from, group, stream));
-    return known?.nonce === stream.nonce ? known.lastSequence : 0;
+    return known?.nonce === stream.nonce ? known : null;
   }
 
   /** Finds or creates the stream. Null: the sender has replaced it with a newer one. */
@@ -187,7 +193,7 @@ export class ServedStreams {
   }
 
   complete(batchId: number, slot: number, lane: ResultLane, at: number): void {
-    if (!this.#reserve(batchId, lane.valueBytes[at]!)) {
+    if (!this.#reserve(batchId, slot, lane.valueBytes[at]!)) {
       this.#completeWithoutValue(batchId, slot, lane, at);
       return;
     }
@@ -201,14 +207,19 @@ export class ServedStreams {
   }
 
   /** Reserves reply space for a value. Returns false if it does not fit. */
-  #reserve(batchId: number, bytes: number): boolean {
+  #reserve(batchId: number, slot: number, bytes: number): boolean {
     const batch = this.#batches.get(batchId);
     if (batch === undefined || bytes <= ROW_RESERVED_BYTES) return true;
     const wanted = replyRowBytes(bytes) - replyRowBytes(ROW_RESERVED_BYTES);
     const { stream } = batch;
     // The batch is no longer cached: its stream was abandoned or is silent.
     if (stream.batches.get(batch.sequence) !== batch) return true;
-    if (wanted > batch.spareBytes || stream.valueBytes + wanted > this.#keptBytesMax) return false;
+    // A read that would fit another reply is sent again. The result of a write cannot be had again.
+    const isOnlyWay = batch.isRead[slot] === 0 || 2 * wanted > this.#replyBytesMax;
+    const mayExceed = isOnlyWay && hasCapability(stream.group.store, SINCE.largeValues);
+    const isOver = stream.valueBytes + wanted > this.#keptBytesMax;
+    if (mayExceed ? isOver && stream.valueBytes > 0 : isOver || wanted > batch.spareBytes)
+      return false;
     batch.spareBytes -= wanted;
     batch.valueBytes += wanted;
     stream.valueBytes += wanted;
@@ -278,7 +289,8 @@ export class ServedStreams {
     if (batch.nonce !== batch.stream.nonce) return;
     batch.reply = encodeReply(batch);
     const reservedBytes = REPLY_HEAD_BYTES + batch.rows.length * replyRowBytes(ROW_RESERVED_BYTES);
-    const isFitting = batch.reply.length <= Math.max(this.#replyBytesMax, reservedBytes);
+    const bytesMax = this.#replyBytesMax - Math.min(0, batch.spareBytes);
+    const isFitting = batch.reply.length <= Math.max(bytesMax, reservedBytes);
     assert(isFitting, 'queue-bound', 'the reply to a batch exceeds the message size limit');
     clearList(batch.rows);
     this.ready.push(batch);

@@ -36,7 +36,10 @@ export function stagerOf(nodeOf: () => RoutingView & { readonly nonce: number })
     },
     sendErrand(connection, group, value) {
       const node = nodeOf();
-      const errand = new Errand(new ClientRequester(node.connections, connection));
+      const client = new ClientRequester(node.connections, connection);
+      // No read needs this write, and the connection may be lent to the reader by then.
+      client.noteEntry = () => {};
+      const errand = new Errand(client);
       const request = requestOf(errand, 0, encodeCommand({ operation: OPERATION.COMMANDS, value }));
       // Requests end late in a turn, so the next turn sends this one.
       enqueue(node, node.routes[group]!, request, { reasons: [], resume: null, side: null });

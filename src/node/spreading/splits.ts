@@ -3,6 +3,7 @@
 import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
+import { MAY_STREAM_AT } from '../../core/command.ts';
 import { RESULT_HEAD_BYTES, type Rows, repliesIn } from '../../core/commands/result-reader.ts';
 import { lastKey } from '../../core/commands/row.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
@@ -46,7 +47,7 @@ export function splitStep(node: SpreadingView, request: RoutedRequest, summary: 
 export function splitWords(node: SpreadingView, request: RoutedRequest, summary: Summary): Spread {
   const { split, merge, scope } = summary.command!;
   if (scope === 'libraries') return changeLibraries(node, summary);
-  if (split === 'by-key') return splitKeys(node, summary);
+  if (split === 'by-key') return splitKeys(node, request, summary);
   if (split === 'by-cursor') return scanWords(node.ring!, summary);
   if (merge === 'random-key') return randomKey(node, summary);
   return toAllGroups(node, request, mergeFor(summary));
@@ -62,7 +63,7 @@ function mergeFor({ command, args, isResp3 }: Summary): Merge {
     : (results) => resultOf(0, merge(results.map(({ value }) => value)));
 }
 
-function splitKeys({ ring }: SpreadingView, summary: Summary): Spread {
+function splitKeys({ ring }: SpreadingView, request: RoutedRequest, summary: Summary): Spread {
   const { args } = summary;
   const groups: GroupId[] = [];
   const words: Uint8Array[][] = [];
@@ -85,7 +86,10 @@ function splitKeys({ ring }: SpreadingView, summary: Summary): Spread {
   );
   const isOrdered = summary.command!.merge === 'in-key-order';
   const merge: Merge = isOrdered ? (results) => inKeyOrder(results, partOf) : mergeFor(summary);
-  return { parts, errands: [], merge };
+  if (!isOrdered || request.source[request.at + MAY_STREAM_AT] === 0)
+    return { parts, errands: [], merge };
+  for (const { command } of parts) command[MAY_STREAM_AT] = 1;
+  return { parts, errands: [], merge, partOf };
 }
 
 const resultOf = (revision: number, value: Uint8Array): Result => ({

@@ -8,11 +8,13 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
+import { asciiBytes } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
+import { longReplyText } from '../../core/engine/quota/request-memory.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
-import { isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
+import { CATALOG_GROUP, isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
 import type { Requester } from '../clients/requester.ts';
 import type { CommonView } from '../common.ts';
 import { type RoutedRequest, requestOf } from '../group-state/batch.ts';
@@ -20,10 +22,10 @@ import { enqueue } from '../requests/queues.ts';
 import { ERRAND_ID } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import { sessionOf } from './group-sessions.ts';
+import { MergedSource } from './merged-source.ts';
 import type { SpreadingView } from './view.ts';
 
 const MINUS = 0x2d;
-const NONE = new Uint8Array(0);
 
 export interface Result {
   readonly status: number;
@@ -42,6 +44,8 @@ export interface Spread {
   readonly errands: readonly Part[];
   /** Makes the reply from the parts' results, which are all successful. */
   merge(results: readonly Result[]): Result;
+  /** For a reply that may be streamed: the part that has each of its items. */
+  readonly partOf?: readonly number[];
   /** Makes the second step from the merged result, even if that is an error reply. */
   next?(first: Result): Spread;
 }
@@ -116,7 +120,9 @@ class Outcome {
 
   #answer(slot: number): void {
     const results = this.#results.filter((result) => result !== null);
-    const failure = results.find(({ status }) => status > STATUS.VALUE);
+    const failure = results.find(
+      ({ status }) => status > STATUS.VALUE && status !== STATUS.STREAMED,
+    );
     const error = isCommandList(this.#operation) ? results.find(isErrorReply) : undefined;
     const hasEffects = !isRead(this.#operation) && this.#operation !== OPERATION.OPEN_SESSION;
     const applied = results.filter(hasRun).length;
@@ -129,8 +135,29 @@ class Outcome {
     else if (this.spread.next !== undefined)
       this.#goOn(slot, this.spread.next(this.spread.merge(results)));
     else if (error !== undefined) this.#deliver(slot, error);
-    else if (results.reduce((sum, { value }) => sum + value.length, 0) > TX_RESULT_BYTES_MAX) {
-      this.#deliver(slot, { status: STATUS.TRANSACTION_TOO_LARGE, revision: 0, value: NONE });
+    else this.#merge(slot, results);
+  }
+
+  #merge(slot: number, results: readonly Result[]): void {
+    const { connections, routes } = this.node;
+    const { partOf } = this.spread;
+    const bytesMax = routes[CATALOG_GROUP]!.replica?.store.replyBytesMax ?? TX_RESULT_BYTES_MAX;
+    const isLong = results.reduce((sum, { value }) => sum + value.length, 0) > bytesMax;
+    if (partOf !== undefined && (isLong || results.some(isStreamed))) {
+      const { outlets } = connections;
+      const connection = connections.find(this.client.id)!;
+      const parts = results.map((it) =>
+        isStreamed(it) ? outlets.open(it.value.subarray(RESULT_HEAD_BYTES)) : it.value,
+      );
+      outlets.add(
+        connection,
+        slot,
+        new MergedSource(parts, partOf),
+        results.map(({ value }) => value),
+      );
+    } else if (isLong) {
+      const value = asciiBytes(longReplyText(bytesMax));
+      this.#deliver(slot, { status: STATUS.TRANSACTION_TOO_LARGE, revision: 0, value });
     } else this.#deliver(slot, this.spread.merge(results));
   }
 
@@ -152,7 +179,10 @@ class Outcome {
 const hasRun = ({ status }: Result): boolean =>
   status <= STATUS.VALUE || status === STATUS.APPLIED_RESULT_DROPPED;
 
-const isErrorReply = ({ value }: Result): boolean => value[RESULT_HEAD_BYTES] === MINUS;
+const isStreamed = ({ status }: Result): boolean => status === STATUS.STREAMED;
+
+const isErrorReply = (result: Result): boolean =>
+  !isStreamed(result) && result.value[RESULT_HEAD_BYTES] === MINUS;
 
 /** The requester that stands for the client in one group. A result may come twice: from the leader and from a log. */
 class PartRequester implements Requester {

@@ -23,6 +23,7 @@ import { hasTrees, needsNoValue } from '../../core/engine/cold/hot-requests.ts';
 import { expiresWithoutValue } from '../../core/engine/cold/stubs.ts';
 import type { KeyName } from '../../core/engine/cold/value-id.ts';
 import { type Damage, holdsValue, idOfPlace } from '../../core/engine/cold/values.ts';
+import type { StubAhead } from '../../core/engine/moments/streamed-read.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import {
   fileOfStub,
@@ -93,6 +94,19 @@ export class Fetcher implements RequestVisitor {
     if (isTransaction(operation) || isCommandList(operation)) summary.visitRequest(request, this);
     else if (readCommand(source, at, at + bytes, head)) this.plain(source, head);
     summary.release();
+    return this;
+  }
+
+  /** The values that a streamed read will need next. No member can repair one that only its moment has. */
+  stubs(stubs: readonly StubAhead[]): this {
+    for (const find of stubs) {
+      const { record, database } = find();
+      readRecord(record.source, record.at, RECORD, HEAD_ONLY);
+      if (database !== null) this.#stub(database);
+      else if (!isLost(RECORD))
+        this.#read({ file: fileOfStub(RECORD), offset: offsetOfStub(RECORD) });
+    }
+    RECORD.bytes = PENDING;
     return this;
   }
 
@@ -197,6 +211,11 @@ export class Fetcher implements RequestVisitor {
   #record(address: number, database: number): Damage | null {
     const { slab } = this.#store;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), RECORD, HEAD_ONLY);
+    return this.#stub(database);
+  }
+
+  #stub(database: number): Damage | null {
+    const { slab } = this.#store;
     if (!RECORD.isCold || isLost(RECORD)) return null;
     const place = { file: fileOfStub(RECORD), offset: offsetOfStub(RECORD) };
     const id = idOfPlace(place.file, place.offset);

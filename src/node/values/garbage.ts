@@ -2,7 +2,7 @@
  * Returns the space of value files, and scrubs them.
  *
  * 1. A file is *dead* once no stub names it. It is removed when no snapshot that is kept or being
- *    written names it either. Enough dead files make a snapshot due.
+ *    written, and no moment of a long read, names it either. Enough dead files make a snapshot due.
  * 2. A file that stays less than half live has its live values copied to the newest file. It is given
  *    some time first, because the head of a queue empties by itself. Values that have only returned to memory count as live.
  * 3. Otherwise the files are scrubbed in turn, slowly. repair.ts takes each damaged value that a sweep finds.
@@ -38,7 +38,7 @@ export function reviewFiles(node: ValuesView, group: Group, replica: Replica): v
   const dead = idle.filter(({ liveBytes }) => liveBytes === 0);
   if (dead.includes(replica.appending!)) replica.appending = null;
   const named = new Set(dead.filter(({ number }) => namesValueFile(files, number)));
-  const removable = dead.filter((file) => !named.has(file));
+  const removable = dead.filter((file) => !named.has(file) && !store.moments.needFile(file.number));
   if (removable.length > 0 && !replica.isRemoving)
     startTask(node, replica, remove(replica, removable));
   if (isSnapshotWorthwhile(node, replica, named)) {

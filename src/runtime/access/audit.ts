@@ -47,6 +47,9 @@ const CLOSE_TEXTS: Readonly<Record<CloseCause, string>> = {
   rights: 'its user lost a right that it was using',
   'missed-messages': 'this node cannot give it all messages or changes',
   'wait-ended': 'this node cannot go on with its blocking command',
+  'reply-outdated':
+    'so much was written while it read a long reply that the copies for such replies have reached their limit; read faster, or in pages',
+  'reply-lost': 'the replica that had its long reply cannot go on with it; send the read again',
   removed: 'this node was removed from the cluster',
   'cut-off': 'this node has no leader, and a client of Sentinel or Cluster can find another',
   stopping: 'this node is stopping',

@@ -28,6 +28,9 @@ interface Key {
   isUnread: boolean;
 }
 
+/** What fetches the values of a draft's keys. A streamed read does that itself. */
+export type Lender = Pick<BorrowedValues, 'bytes' | 'add' | 'rangeOrAdd' | 'trim' | 'clear'>;
+
 export class BorrowedValues {
   /** The total length of the copies, and of the CRCs of those that were dropped. */
   bytes = 0;

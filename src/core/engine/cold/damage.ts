@@ -132,6 +132,8 @@ export function loseValue(state: StoreState, id: ValueId): void {
   if (found === null || isLease(found.record)) return;
   const { table, record } = found;
   const skeleton = record.isTyped ? skeletonOf(record.bytes, record.valueAt) : EMPTY;
+  if (id.database === PAGES) state.hooks.pageChanging?.(state, table.address);
+  else state.hooks.recordChanging?.(state, table);
   saveLocated(state, table);
   record.revision = id.database === PAGES ? state.appliedIndex + 1 : revision;
   table.store(newStub(state.slab, record, { file: LOST_FILE, offset: 0 }, skeleton));

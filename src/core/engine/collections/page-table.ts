@@ -83,6 +83,8 @@ class IdList {
 
 export class Pages {
   readonly slab: Slab;
+  /** True only for a moment that stands in for the pages (../moments). */
+  readonly areCopies: boolean = false;
   /** The pages that the running request has created, less those that it has freed. Each request resets it. */
   requestPages = 0;
   /** A collection is removing cells (rule 7). */

@@ -71,10 +71,11 @@ export class Sequence extends Cursor implements Cells {
     this.bytes = bytes;
   }
 
-  /** A view of `leaf`. That of a small sequence is new. */
+  /** A view of `leaf`. That of a small sequence, or of a moment's copy, is new. */
   get leafWords(): DataView {
     const { leaf } = this;
-    if (this.isSmall) return new DataView(leaf.buffer, leaf.byteOffset, leaf.length);
+    if (this.isSmall || this.space.pages.areCopies)
+      return new DataView(leaf.buffer, leaf.byteOffset, leaf.length);
     return this.space.pages.slab.blocks.viewAt(this.addresses[this.depth]!);
   }
 

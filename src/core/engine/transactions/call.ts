@@ -25,7 +25,6 @@ import { LONG_STRING } from '../../commands/value-types.ts';
 import type { WholeGroup } from '../../commands/whole-group.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { stringBytesMaxOf } from '../../settings.ts';
-import { TX_RESULT_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import { workOfLongValue } from '../quota/request-memory.ts';
@@ -71,6 +70,7 @@ export class StoreCall implements Translation, KeySpace {
   /** The words of the running command, which may be a script's. */
   args: Arguments;
   isInScript = false;
+  isStreamed = false;
   /** A script's command has the flag PAGED. */
   isPaged = false;
   /** A guard has failed, or any command of a strict request. */
@@ -196,8 +196,18 @@ export class StoreCall implements Translation, KeySpace {
     return run(this.args, this, out) ?? null;
   }
 
+  /** Returns what a streamed read has written since the last call. */
+  takeReply(): Uint8Array {
+    this.#replyCounted = 0;
+    return this.out.arena.take();
+  }
+
+  get hasLongReply(): boolean {
+    return this.#reply.mark - this.#replyFrom > this.out.bytesMax;
+  }
+
   get isTooLarge(): boolean {
-    const isLongReply = this.#reply.mark - this.#replyFrom > TX_RESULT_BYTES_MAX;
+    const isLongReply = this.#reply.mark - this.#replyFrom > this.out.bytesMax;
     return isLongReply || this.#draft.workBytes > this.#draft.workBytesMax;
   }
 
@@ -211,15 +221,16 @@ export class StoreCall implements Translation, KeySpace {
 
   get slack(): number {
     const { budget, workBytes, workBytesMax } = this.#draft;
-    const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
+    const replyRoom = this.out.bytesMax - (this.#reply.mark - this.#replyFrom);
     return Math.min(budget.limit - budget.spent - 1, replyRoom, workBytesMax - workBytes) | 0;
   }
 
   hasRoom(share: number): boolean {
-    const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
+    if (this.isStreamed) return true;
+    const replyRoom = this.out.bytesMax - (this.#reply.mark - this.#replyFrom);
     const { workBytes, workBytesMax } = this.#draft;
     return (
-      replyRoom * share >= TX_RESULT_BYTES_MAX && (workBytesMax - workBytes) * share >= workBytesMax
+      replyRoom * share >= this.out.bytesMax && (workBytesMax - workBytes) * share >= workBytesMax
     );
   }
 

@@ -27,7 +27,7 @@ import {
   TABLES,
   VALUE_BYTES_MAX,
 } from '../../types.ts';
-import { BorrowedValues } from '../cold/borrowed.ts';
+import { BorrowedValues, type Lender } from '../cold/borrowed.ts';
 import { expiresWithoutValue } from '../cold/stubs.ts';
 import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
@@ -135,7 +135,7 @@ export class Draft {
   readonly #tableKeys = new Uint32Array(TABLES);
   #counted = 0;
   readonly #record = newRecordView();
-  readonly borrowed = new BorrowedValues();
+  borrowed: Lender = new BorrowedValues();
 
   readonly budget: Budget;
 

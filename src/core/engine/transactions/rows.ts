@@ -16,6 +16,7 @@ const BYTES_KEPT = 256 * 1024;
 export class TxRows {
   bytes = new Uint8Array(BYTES_FIRST);
   used = 0;
+  bytesMax = TX_RESULT_BYTES_MAX;
   /** The status of the last row. */
   status = 0;
   #lengthAt = 0;
@@ -24,7 +25,7 @@ export class TxRows {
 
   /** The rows exceed their limit. `bytes` is incomplete then. */
   get isTooLarge(): boolean {
-    return this.used > TX_RESULT_BYTES_MAX;
+    return this.used > this.bytesMax;
   }
 
   clear(): void {
@@ -84,7 +85,7 @@ export class TxRows {
     this.used += count;
     if (this.isTooLarge) return false;
     if (this.used > this.bytes.length) {
-      const larger = new Uint8Array(Math.min(2 * this.used, TX_RESULT_BYTES_MAX));
+      const larger = new Uint8Array(Math.min(2 * this.used, this.bytesMax));
       larger.set(this.bytes.subarray(0, before));
       this.#use(larger);
     }

@@ -7,16 +7,26 @@
  */
 
 import { equalBytes, putU32BE } from '../../../base/bytes.ts';
+import { asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { ResultLane } from '../../results.ts';
-import { ALL_DATABASES, CONDITION, isWriting, TX, TX_FLAG, usesKey } from '../../transaction.ts';
+import {
+  ALL_DATABASES,
+  CONDITION,
+  isWriting,
+  TX,
+  TX_FLAG,
+  TX_RESULT_BYTES_MAX,
+  usesKey,
+} from '../../transaction.ts';
 import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { hasCapability } from '../databases.ts';
 import { noteRefused } from '../quota/refusals.ts';
+import { longReplyText } from '../quota/request-memory.ts';
 import type { StoreState } from '../state.ts';
 import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
 import { prefetchKeys } from '../table/prefetch.ts';
@@ -72,6 +82,7 @@ export function beginTransaction(state: StoreState, isLogged: boolean): void {
   state.pages.requestPages = 0;
   context.hasDatabases = hasCapability(state, SINCE.databases);
   context.isLogged = isLogged;
+  context.rows.bytesMax = TX_RESULT_BYTES_MAX;
   context.call.targetDatabase = draft.database;
   context.call.wantedType = null;
   progress.begin(false);
@@ -131,7 +142,7 @@ export function updateDerived(state: StoreState): number {
 /** Returns true if the draft may be committed. Otherwise it pushes the status that refuses the request. */
 export function mayCommit(state: StoreState, run: number, lane: ResultLane): boolean {
   const { draft, progress, rows } = state.scratch.transaction;
-  if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+  if (run === RUN.TOO_LARGE) pushTooLarge(state, lane);
   else if (run === RUN.DOCUMENT_TOO_LARGE) lane.push(STATUS.DOCUMENT_TOO_LARGE, 0, NONE, 0, 0);
   else if (run === RUN.FAILED) lane.push(rows.status, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
@@ -151,6 +162,15 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
     }
   }
   return progress.phase === PHASE.COMMIT;
+}
+
+/** From feature level 9 on, the value names the limit if the reply has exceeded it. */
+function pushTooLarge(state: StoreState, lane: ResultLane): void {
+  const { call, rows, progress } = state.scratch.transaction;
+  const isLong = rows.isTooLarge || call.hasLongReply || call.out.mark > call.out.bytesMax;
+  const isNamed = progress.isWords && isLong && hasCapability(state, SINCE.largeValues);
+  const text = isNamed ? asciiBytes(longReplyText(call.out.bytesMax)) : NONE;
+  lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, text, 0, text.length);
 }
 
 /** Translates the words in `call.args`, and makes their steps the next ones. Returns the reply. */

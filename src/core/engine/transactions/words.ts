@@ -105,6 +105,10 @@ export function beginWords(
   call.level = state.settings!.featureLevel;
   call.clockMs = Math.max(0, context.now - state.clockOffset);
   call.out.arena.reserve(RESULT_HEAD_BYTES);
+  // A session keeps its result, which must fit into one block of a snapshot.
+  call.out.bytesMax =
+    (flags & COMMAND_FLAG.SESSION) === 0 ? state.replyBytesMax : TX_RESULT_BYTES_MAX;
+  context.rows.bytesMax = call.out.bytesMax;
   progress.begin(true);
   progress.isRead = isRead;
   progress.mustNotGrow = (flags & COMMAND_FLAG.NO_GROWTH) !== 0;
@@ -253,7 +257,7 @@ function runCommands(context: TxContext): number {
   progress.staged?.removeRest();
   if (call.readKeys === null) return RUN.DONE;
   call.readKeys.write(out);
-  return out.arena.pendingBytes > TX_RESULT_BYTES_MAX ? RUN.TOO_LARGE : RUN.DONE;
+  return out.arena.pendingBytes > out.bytesMax ? RUN.TOO_LARGE : RUN.DONE;
 }
 
 /** Replaces the reply of the running command's steps by a job. */
@@ -266,9 +270,7 @@ function replyInPieces({ call, progress }: TxContext): void {
 /** False: the request has become too large. */
 export function endCommand({ call, draft }: TxContext): boolean {
   draft.endCommand();
-  return (
-    call.out.arena.pendingBytes <= TX_RESULT_BYTES_MAX && draft.workBytes <= draft.workBytesMax
-  );
+  return call.out.arena.pendingBytes <= call.out.bytesMax && draft.workBytes <= draft.workBytesMax;
 }
 
 /** Runs the next command, or prepares its steps and its reply. */

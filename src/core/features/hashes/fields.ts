@@ -45,6 +45,7 @@ import {
   READS,
   type Run,
   SHALLOW,
+  STREAMED,
 } from '../../commands/row.ts';
 import { HASH } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
@@ -213,12 +214,12 @@ export const HASH_COMMANDS = commands('hash', SINCE.collections, [
     'Sets hash fields', SETS],
   ['HSETNX key field value', 4, ADDS | BLIND, ONE_KEY, hsetnx,
     'Sets a hash field if it is missing', SETS],
-  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a hash field', { portion: ONE_CELL }],
+  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a hash field', { ...STREAMED, portion: ONE_CELL }],
   ['HMGET key field [field ...]', -3, READS, ONE_KEY, hmget,
-    'Returns the values of several hash fields', { portion: CELL_PER_WORD }],
-  ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and values of a hash'],
-  ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns the names of all fields of a hash'],
-  ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields of a hash'],
+    'Returns the values of several hash fields', { ...STREAMED, portion: CELL_PER_WORD }],
+  ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and values of a hash', STREAMED],
+  ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns the names of all fields of a hash', STREAMED],
+  ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields of a hash', STREAMED],
   ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onHash(removeKeys),
     'Deletes fields from a hash', { events: emits('h', 'hdel') }],
   ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields of a hash', { cellsAhead: null }],

@@ -2,7 +2,7 @@
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { refuse } from '../../budget/refusal.ts';
-import { spanOfText } from '../../commands/arguments.ts';
+import { type Arguments, spanOfText } from '../../commands/arguments.ts';
 import { copyPieces } from '../../commands/cells/words.ts';
 import type { Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -21,6 +21,12 @@ const PATHS_BYTES_MAX = 256 * 1024;
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT, COMMA, COLON] = [...'[]{},:'].map(
   spanOfText,
 ) as [Span, Span, Span, Span, Span, Span];
+
+/** Whether JSON.MGET, or JSON.GET, returns whole documents. Any other reply is computed. */
+export const endsWithRoot = (args: Arguments): boolean =>
+  rootPathOf(args.span(args.count - 1)) !== null;
+export const getsRoot = (args: Arguments): boolean =>
+  args.count === 2 || (args.count === 3 && endsWithRoot(args));
 
 export const get: Run = (args, keys, out) => {
   const root = args.count === 2 ? LEGACY_ROOT : args.count === 3 ? rootPathOf(args.span(2)) : null;

@@ -19,7 +19,7 @@ import {
 import { arrappend, arrindex, arrinsert, arrlen, arrpop, arrtrim } from './arrays.ts';
 import { debugMemory, objkeys, objlen, resp, type } from './inspecting.ts';
 import { power, product, sum } from './numbers.ts';
-import { get, mget } from './reading.ts';
+import { endsWithRoot, get, getsRoot, mget } from './reading.ts';
 import { calculate, strappend, strlen, toggle } from './scalars.ts';
 import { clear, del, merge, mset, set } from './setting.ts';
 
@@ -39,9 +39,9 @@ export const JSON_COMMANDS = commands('json', SINCE.json, [
   ['JSON.MERGE key path json', 4, GROWS, ONE_KEY, merge,
     'Merges a patch into the values at a path, as in RFC 7396', event('merge')],
   ['JSON.GET key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...]', -2, READS, ONE_KEY, get,
-    'Returns a JSON document, or the values at some paths'],
+    'Returns a JSON document, or the values at some paths', { streams: getsRoot }],
   ['JSON.MGET key [key ...] path', -3, READS, KEYS_THEN_PATH, mget,
-    'Returns the values at a path of several JSON documents', { split: 'by-key', merge: 'in-key-order' }],
+    'Returns the values at a path of several JSON documents', { streams: endsWithRoot, split: 'by-key', merge: 'in-key-order' }],
   ['JSON.DEL key [path]', -2, FREES, ONE_KEY, del, 'Deletes a JSON document, or the values at a path', event('del')],
   ['JSON.FORGET key [path]', -2, FREES, ONE_KEY, del, 'The same as JSON.DEL', event('del')],
   ['JSON.CLEAR key [path]', -2, FREES, ONE_KEY, clear, 'Empties arrays and objects, and sets numbers to 0', event('clear')],

@@ -45,7 +45,8 @@ const PAGE_HEAD_BYTES = 12;
 const EVERY_KEY = asciiBytes('*');
 
 export const LONG_PATTERN = error(LONG_PATTERN_TEXT);
-export const TOO_MANY_KEYS = error('ERR too many keys for KEYS. Use SCAN.');
+export const TOO_MANY_KEYS_TEXT = 'ERR too many keys for KEYS. Use SCAN.';
+const TOO_MANY_KEYS = error(TOO_MANY_KEYS_TEXT);
 const LAST_PAGE = literal('*2\r\n$1\r\n0\r\n*0\r\n');
 
 interface Page {

@@ -33,6 +33,7 @@ import {
   READS,
   type Run,
   SHALLOW,
+  STREAMED,
   TWO_KEYS,
 } from '../../commands/row.ts';
 import { LIST } from '../../commands/value-types.ts';
@@ -242,11 +243,11 @@ export const LIST_COMMANDS = commands('list', SINCE.collections, [
   ['RPOPLPUSH source destination', 3, FREES, TWO_KEYS, rpoplpush,
     'The same as LMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), ...moving(() => 'RIGHT') }],
   ['LLEN key', 2, READS | SHALLOW, ONE_KEY, llen, 'Counts the elements of a list'],
-  ['LINDEX key index', 3, READS, ONE_KEY, lindex, 'Returns the element at an index of a list', { portion: ONE_CELL, cellsAhead: indexAhead }],
+  ['LINDEX key index', 3, READS, ONE_KEY, lindex, 'Returns the element at an index of a list', { ...STREAMED, portion: ONE_CELL, cellsAhead: indexAhead }],
   ['LSET key index element', 4, ADDS, ONE_KEY, lset,
     'Replaces the element at an index of a list', { events: emits('l', 'lset'), cellsAhead: indexAhead }],
   ['LRANGE key start stop', 4, READS, ONE_KEY, withRange(false),
-    'Returns a range of elements from a list', { portion: RANGE_OF_CELLS, cellsAhead: rangeAhead }],
+    'Returns a range of elements from a list', { ...STREAMED, portion: RANGE_OF_CELLS, cellsAhead: rangeAhead }],
   ['LTRIM key start stop', 4, FREES | SHALLOW | BLIND, ONE_KEY, withRange(true),
     'Trims a list to a range of its elements', { events: emits('l', 'ltrim') }],
   ['LINSERT key <BEFORE | AFTER> pivot element', 5, GROWS, ONE_KEY, linsert,

@@ -35,12 +35,7 @@ import type { StoreState } from '../../engine/state.ts';
 import { namesMissingLongKey } from '../../engine/transactions/long-keys.ts';
 import { RUN } from '../../engine/transactions/progress.ts';
 import { beginSteps, runSteps } from '../../engine/transactions/run.ts';
-import {
-  TX_BYTES_MAX,
-  TX_HEAD_BYTES,
-  TX_RESULT_BYTES_MAX,
-  TX_WORK_BYTES_MAX,
-} from '../../transaction.ts';
+import { TX_BYTES_MAX, TX_HEAD_BYTES, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { evictionOf } from '../eviction/public.ts';
 import { heldPopsOf } from '../redelivery/public.ts';
@@ -349,7 +344,7 @@ export class Host implements ScriptHost {
     const replyBytes = out.arena.used - out.arena.start - this.#outBefore;
     budget.spent += replyBytes;
     if (!this.fuel.mayBeLong && budget.isSpent) return RUN.OUT_OF_FUEL;
-    const isTooLarge = replyBytes > TX_RESULT_BYTES_MAX || draft.workBytes > draft.workBytesMax;
+    const isTooLarge = replyBytes > call.out.bytesMax || draft.workBytes > draft.workBytesMax;
     const hasTooManyKeys = this.fuel.mayBeLong && draft.keyCount > DRAFT_KEYS_MAX;
     return isTooLarge || hasTooManyKeys ? RUN.TOO_LARGE : RUN.DONE;
   }

@@ -14,7 +14,6 @@ export const SEARCH_FEATURE: Feature = {
     return {
       loaded: () => search.load(),
       postponed,
-      ...postponed.hooks,
       ...((search.isUsed || search.request !== null) && { derived: search }),
       ...(search.isUsed && {
         settingsSet: (_, before) => search.followLevel(before?.featureLevel ?? 0),

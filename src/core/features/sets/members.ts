@@ -28,6 +28,7 @@ import {
   READS,
   type Run,
   SHALLOW,
+  STREAMED,
   TWO_KEYS,
 } from '../../commands/row.ts';
 import { SET } from '../../commands/value-types.ts';
@@ -121,7 +122,7 @@ export const SET_TYPE_COMMANDS = commands('set', SINCE.collections, [
   ['SCARD key', 2, READS | SHALLOW, ONE_KEY, scard, 'Counts the members of a set'],
   ['SISMEMBER key member', 3, READS | SHALLOW, ONE_KEY, sismember, 'Tells whether a set has a member'],
   [`SMISMEMBER ${MEMBERS}`, -3, READS | SHALLOW, ONE_KEY, smismember, 'Tells which of the given members a set has'],
-  ['SMEMBERS key', 2, READS, ONE_KEY, smembers, 'Returns all members of a set'],
+  ['SMEMBERS key', 2, READS, ONE_KEY, smembers, 'Returns all members of a set', STREAMED],
   ['SPOP key [count]', -2, FREES, ONE_KEY, spop,
     'Removes and returns random members of a set', { events: emits('s', 'spop'), portion: COUNTED_CELLS }],
   ['SRANDMEMBER key [count]', -2, READS, ONE_KEY, randomCells(SET, null),

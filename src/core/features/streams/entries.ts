@@ -25,6 +25,7 @@ import {
   READS,
   type Run,
   SHALLOW,
+  STREAMED,
 } from '../../commands/row.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
@@ -338,9 +339,9 @@ export const ENTRY_COMMANDS = commands('stream', SINCE.collections, [
     'Removes entries from a stream', { events: emits('t', 'xdel') }],
   ['XLEN key', 2, READS | SHALLOW, ONE_KEY, xlen, 'Counts the entries of a stream'],
   ['XRANGE key start end [COUNT count]', -4, READS, ONE_KEY, range(false),
-    "Returns a stream's entries between two ids", { portion: ALL_OR_COUNT, cellsAhead: rangeAhead(false) }],
+    "Returns a stream's entries between two ids", { ...STREAMED, portion: ALL_OR_COUNT, cellsAhead: rangeAhead(false) }],
   ['XREVRANGE key end start [COUNT count]', -4, READS, ONE_KEY, range(true),
-    "Returns a stream's entries between two ids, the newest first", { portion: ALL_OR_COUNT, cellsAhead: rangeAhead(true) }],
+    "Returns a stream's entries between two ids, the newest first", { ...STREAMED, portion: ALL_OR_COUNT, cellsAhead: rangeAhead(true) }],
   ['XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]', -3, CHANGES | SHALLOW | BLIND,
     ONE_KEY, xsetid, 'Sets the last id and the counters of a stream', { events: emits('t', 'xsetid') }],
 ]);

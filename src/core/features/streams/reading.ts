@@ -20,6 +20,7 @@ import {
   portion,
   READS,
   type Run,
+  STREAMED,
 } from '../../commands/row.ts';
 import { FIRST_ENTRY_SHARE, isFull } from '../../commands/shorter-replies.ts';
 import { STREAM } from '../../commands/value-types.ts';
@@ -226,6 +227,9 @@ function* writePart(reading: Reading, part: Part): Job<number> {
   return taken;
 }
 
+const hasEntries = ({ stream: { cells }, after }: Source): boolean =>
+  rankOf(cells, after + 1n) < cells.count;
+
 function* readPlainly(reading: Reading, { word, stream: { cells }, after }: Source): Job {
   const rank = rankOf(cells, after + 1n);
   const count = atMost(cells.count - rank, reading.request.count);
@@ -340,12 +344,14 @@ const read = (isGroup: boolean): Run =>
     const pendingLeft = pendingMax(args, keys, request);
     const reading = { args, keys, out, request, served: 0, hasEntries: false, pendingLeft };
     const { mark } = out;
+    const kind = out.isResp3 ? 'map' : 'array';
+    if (keys.isStreamed) out[kind](sources.filter(hasEntries).length);
     for (const source of sources) {
       yield* (isGroup ? readAsConsumer : readPlainly)(reading, source);
       if (keys.isDue) yield;
     }
     if (reading.served === 0) out.nullArray();
-    else out.insertHeader(mark, out.isResp3 ? 'map' : 'array', reading.served);
+    else if (!keys.isStreamed) out.insertHeader(mark, kind, reading.served);
   };
 
 const afterStreams = (from: number, find = findStreams): KeyWords => [
@@ -390,7 +396,7 @@ const STREAMS = 'STREAMS key [key ...] id [id ...]';
 // biome-ignore format: a table
 export const READING_COMMANDS = commands('stream', SINCE.collections, [
   [`XREAD ${LIMITS} ${STREAMS}`, -4, READS | COMMAND.BLOCKS, afterStreams(1), read(false),
-    'Returns the entries after an id, from several streams', { portion: portionOf(false), cellsAhead: entriesAhead(false), beforeRedis8: withoutClaim(1) }],
+    'Returns the entries after an id, from several streams', { ...STREAMED, portion: portionOf(false), cellsAhead: entriesAhead(false), beforeRedis8: withoutClaim(1) }],
   [`XREADGROUP GROUP group consumer ${LIMITS} [CLAIM min-idle-time] [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),
     'Delivers new entries to a consumer, or its pending ones again',
     { events: NO_EVENTS, portion: costly(portionOf(true)), cellsAhead: entriesAhead(true), visitsPendingWith: ['CLAIM'], beforeRedis8: withoutClaim(4) }],

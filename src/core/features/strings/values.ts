@@ -4,7 +4,7 @@ import { formatI64, I64_MIN } from '../../../base/text.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, spanOfText } from '../../commands/arguments.ts';
-import { isString, type Ranks, spanOf } from '../../commands/collection.ts';
+import { isString, type Ranks, spanOf, TYPE } from '../../commands/collection.ts';
 import { failureText, statusCode } from '../../commands/failures.ts';
 import { byteRange, type KeySpace, type StringKey } from '../../commands/key-space.ts';
 import {
@@ -28,6 +28,7 @@ import {
   ONE_KEY,
   READS,
   SHALLOW,
+  STREAMED,
   type Translate,
   translated,
 } from '../../commands/row.ts';
@@ -94,7 +95,8 @@ const PIECE_BYTES = 256 * 1024;
 function* writeInPieces(keys: KeySpace, key: StringKey, out: RespWriter, { from, to }: Ranks): Job {
   out.beginPieces(to - from);
   for (let at = from; at < to;) {
-    const end = Math.min(to, at + PIECE_BYTES);
+    // A value in one record is read as a whole anyway.
+    const end = key.type === TYPE.STRING ? to : Math.min(to, at + PIECE_BYTES);
     const { offset, bytes } = keys.partAt(key, at, end) ?? {
       offset: end,
       bytes: NO_OPERAND.source,
@@ -128,7 +130,7 @@ function getrangeInPieces(args: Arguments, keys: KeySpace, out: RespWriter): Job
   return writeInPieces(keys, key, out, range);
 }
 
-const READS_RANGE = { readsRange: true, inPieces: getrangeInPieces };
+const READS_RANGE = { readsRange: true, ...STREAMED, inPieces: getrangeInPieces };
 
 const getdel: Translate = (call) => {
   const { args, payload } = call;
@@ -201,9 +203,9 @@ const delex: Translate = (call) => {
 
 // biome-ignore format: a table
 export const STRING_COMMANDS = translated('string', SINCE.transactions, [
-  ['GET key', 2, READS, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value", { native: GET, inPieces: getInPieces }],
+  ['GET key', 2, READS, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value", { native: GET, ...STREAMED, inPieces: getInPieces }],
   ['MGET key [key ...]', -2, READS, ALL_KEYS, forEachKey(TX.GET, VALUES),
-    'Returns several values at once', { split: 'by-key', merge: 'in-key-order', inPieces: mgetInPieces }],
+    'Returns several values at once', { split: 'by-key', merge: 'in-key-order', ...STREAMED, inPieces: mgetInPieces }],
   ['GETDEL key', 2, FREES, ONE_KEY, getdel, 'Returns a value and deletes its key'],
   ['STRLEN key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, NUMBER), 'Returns the length of a value'],
   ['GETRANGE key start end', 4, READS, ONE_KEY, getrange, 'Returns a part of a value', READS_RANGE],

@@ -26,6 +26,7 @@ import {
   READS,
   type Run,
   SHALLOW,
+  STREAMED,
   type Traits,
   TWO_KEYS,
 } from '../../commands/row.ts';
@@ -142,7 +143,11 @@ const counting = (by: By, isRemoving: boolean): Run =>
 
 /** The last three columns of a row. */
 const reading = (form: Form, summary: string, traits: Partial<Traits> = {}) =>
-  [range(form), summary, { ...traits, portion: portionOf(form) }] as const;
+  [
+    range(form),
+    summary,
+    { ...(form.source === 1 && STREAMED), ...traits, portion: portionOf(form) },
+  ] as const;
 const alias = (by: By, isReversed: boolean, options: string) =>
   reading({ source: 1, fixed: { by, isReversed } }, `The same as ZRANGE with ${options}`);
 

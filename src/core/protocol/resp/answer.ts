@@ -48,7 +48,8 @@ export class RespAnswers {
     const status = lane.status[row]!;
     if (status > STATUS.CONDITION_FAILED) {
       const isStuck = status === STATUS.QUOTA_EXCEEDED && this.#isEvicting();
-      const named = status === STATUS.VALUE_DAMAGED ? decodeUtf8(lane.value(row)) : '';
+      const hasDetail = status === STATUS.VALUE_DAMAGED || status === STATUS.TRANSACTION_TOO_LARGE;
+      const named = hasDetail ? decodeUtf8(lane.value(row)) : '';
       this.failure(statusCode(status), isStuck ? NOTHING_TO_EVICT : named || null);
       return;
     }

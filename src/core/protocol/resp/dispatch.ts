@@ -10,6 +10,7 @@
 
 import { ACCESS } from '../../access/rights.ts';
 import { storeCommand, storeCommandNamed } from '../../apply/table.ts';
+import { MAY_STREAM_AT } from '../../command.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
@@ -265,6 +266,8 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { login } = state;
   if (isWritingScript && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
   requests.pushWords(state.connection, frame, args, isWritingScript ? login.scriptAuthor : null);
+  if (command.streams !== null)
+    requests.commands[requests.at[requests.count - 1]! + MAY_STREAM_AT] = 1;
   const isMessage = (command.flags & COMMAND.PUBLISHES) !== 0;
   describeRow(state, requests, isMessage ? withLoneReceivers(out, command.isSharded) : REPLIES);
   call.lone = command;
@@ -318,6 +321,8 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   if (state.isResp3) frame.flags |= RESP_FLAG.RESP3;
   out.requests.push(state.connection, frame);
   describeRow(state, out.requests, state.upload === null ? amended : endUpload(state, amended));
+  if (frame.command === REQUEST.READ_CALL && amended === REPLIES && !call.blocks)
+    out.requests.commands[out.requests.at[out.requests.count - 1]! + MAY_STREAM_AT] = 1;
   if (frame.command === REQUEST.CALL && (list.flags & CARRIES_AUTHOR) !== 0)
     signLast(out, state.login);
   if (call.failure !== null) out.requests.error[out.requests.count - 1] = call.failure;
@@ -363,6 +368,8 @@ function pushNative(state: RespState, out: ProtocolOut, operand: Span, reply: Re
   frame.valueAt = operand.at;
   frame.valueBytes = operand.bytes;
   requests.push(state.connection, frame, operand.source);
+  if (frame.command === REQUEST.GET)
+    requests.commands[requests.at[requests.count - 1]! + MAY_STREAM_AT] = 1;
   describeRow(state, requests, reply);
 }
 

@@ -3,7 +3,7 @@ import { WORK } from '../../../budget/budget.ts';
 import type { Meter, RequestMeter } from '../../../budget/meter.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import { noteHeld } from '../moments/moment.ts';
+import { noteHeld } from '../moments/sliced-read.ts';
 import { SEARCH_STEPS_MAX, shown as shortened } from '../query/limits.ts';
 
 export const WORDS_MAX = 8192;

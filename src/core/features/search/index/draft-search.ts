@@ -28,7 +28,7 @@ import {
   writeSearchCatalog,
 } from '../definitions/catalog.ts';
 import { coversKey, type Definition, isIndexable, KEY_TYPES } from '../definitions/definition.ts';
-import { momentOf } from '../moments/moment.ts';
+import { slicedReadOf } from '../moments/sliced-read.ts';
 import { analyze } from './analysis.ts';
 import { nameIn } from './cells.ts';
 import { IndexReader } from './index-reader.ts';
@@ -115,7 +115,7 @@ export class DraftSearch {
 
   /** A number is the `builtShare` of an index whose build is too far from its end. `query` is for a search. */
   *open(definition: Definition, query: Arguments | null = null): Job<IndexReader | number> {
-    const moment = momentOf(this.#state);
+    const moment = slicedReadOf(this.#state);
     assert(!moment?.definition, 'internal', 'a search opens an index after its moment has passed');
     const overlay = new Overlay(this.#search, this.#draft, definition);
     if (!(yield* overlay.addUnbuilt(query))) return overlay.builtShare;

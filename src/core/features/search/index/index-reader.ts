@@ -27,7 +27,7 @@ import {
   type Source,
   type Vectors,
 } from '../definitions/reader.ts';
-import { momentOf } from '../moments/moment.ts';
+import { slicedReadOf } from '../moments/sliced-read.ts';
 import {
   AFTER_DOCUMENTS,
   type DocumentCell,
@@ -86,7 +86,7 @@ export class IndexReader {
   constructor(search: SearchIndexes, draft: Draft, overlay: Overlay) {
     this.#search = search;
     this.#state = draft.store;
-    this.changed = momentOf(draft.store)?.changed ?? NO_DOCUMENTS;
+    this.changed = slicedReadOf(draft.store)?.changed ?? NO_DOCUMENTS;
     this.#draft = draft;
     this.#overlay = overlay;
     this.definition = overlay.definition;
@@ -226,7 +226,7 @@ export class IndexReader {
    * each such key, so there the content is valid only until the next call.
    */
   source(document: number): Source {
-    const isShortLived = momentOf(this.#state) !== null && document < FIRST_UNSTORED;
+    const isShortLived = slicedReadOf(this.#state) !== null && document < FIRST_UNSTORED;
     const draft = isShortLived ? this.#emptyDraft() : this.#draft;
     const key = findKey(draft, this.keyOf(document));
     this.#draft.countLookup(key);

@@ -10,7 +10,7 @@ import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { textOf } from '../../json/public.ts';
 import { type Definition, KEY_TYPES } from '../definitions/definition.ts';
 import type { Source } from '../definitions/reader.ts';
-import { momentOf } from '../moments/moment.ts';
+import { slicedReadOf } from '../moments/sliced-read.ts';
 import { stemmingOf } from '../text/languages.ts';
 
 /** The tree follows what is `stored`, which includes expired fields. A search sees what is `live`. */
@@ -58,6 +58,6 @@ export function sourceOf(draft: Draft, key: DraftKey, { keyType }: Definition, v
 /** Only database 0 has indexes. */
 export function findKey(draft: Draft, name: string): DraftKey {
   const key = draft.find(latin1Bytes(name), 0, name.length, 0);
-  momentOf(draft.store)?.restore(key, name, draft.logTime);
+  slicedReadOf(draft.store)?.restore(key, name, draft.logTime);
   return key;
 }

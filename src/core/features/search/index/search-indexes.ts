@@ -35,8 +35,8 @@ import {
   type SearchCatalog,
 } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
-import { momentOf } from '../moments/moment.ts';
 import { PostponedReads } from '../moments/postponed-reads.ts';
+import { slicedReadOf } from '../moments/sliced-read.ts';
 import { headOf, nameIn } from './cells.ts';
 import { changedName, DraftSearch } from './draft-search.ts';
 import { IndexTree } from './index-tree.ts';
@@ -320,7 +320,7 @@ export const searchOf = featureState((state) => new SearchIndexes(state));
 /** The indexes as the running command sees them. */
 export function searchSpaceOf(keys: KeySpace): DraftSearch {
   const state = storeOf(keys);
-  const moment = momentOf(state);
+  const moment = slicedReadOf(state);
   if (moment === null) return searchOf(state).ofRequest();
   moment.space ??= new DraftSearch(searchOf(state), state.scratch.transaction.draft);
   return moment.space;

@@ -132,7 +132,7 @@ test('the moments together keep a bounded amount, and the newest is lost first',
 test('while the searches hold much memory, only the largest goes on', () => {
   const { replica, postponed } = start(8);
   for (const label of [1, 2]) attempt(replica, BROAD, label, true);
-  postponed.kept[1]!.moment.heldBytes += 2 * SHARED_BYTES_MAX;
+  postponed.kept[1]!.heldBytes += 2 * SHARED_BYTES_MAX;
   for (let n = 0; n < 1000; n++) expect(attempt(replica, [], 1).status).toBe(STATUS.POSTPONED);
   for (const label of [2, 1]) while (attempt(replica, [], label).status === STATUS.POSTPONED);
   expect(postponed.kept).toEqual([]);

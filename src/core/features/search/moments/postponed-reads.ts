@@ -1,5 +1,5 @@
 /**
- * Long searches that let other jobs run between their slices (ADR 0121).
+ * Long searches that let other jobs run between their slices (ADR 0133).
  *
  * The client's node sends such a read again and again under one label, until its status is no longer
  * POSTPONED (node/routing/postponed-reads.ts).
@@ -16,15 +16,11 @@ import { equalBytes } from '../../../../base/bytes.ts';
 import { COMMAND_FLAG, type CommandView } from '../../../command.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { DamagedValue } from '../../../engine/cold/values.ts';
-import { type Events, renewHooks } from '../../../engine/hooks.ts';
 import type { Postponed } from '../../../engine/roles.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { HEAD_ONLY, readRecord } from '../../../engine/table/record.ts';
-import type { Table } from '../../../engine/table/table.ts';
 import type { ResultLane } from '../../../results.ts';
 import { STATUS } from '../../../types.ts';
-import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
-import { nameIn } from '../index/cells.ts';
+import type { Definition } from '../definitions/definition.ts';
 import { SlicedRead } from './sliced-read.ts';
 
 /** A store keeps so many reads. */
@@ -54,25 +50,6 @@ export class PostponedReads implements Postponed {
     this.#state = state;
   }
 
-  /** The hooks that the moments need, while there are any. */
-  get hooks(): Partial<Events> {
-    if (this.kept.length === 0) return {};
-    return {
-      pageChanging: (_, address) => this.#orStartOver(() => this.#keepPage(address)),
-      recordChanging: (_, table) => this.#orStartOver(() => this.#keepRecord(table)),
-    };
-  }
-
-  /** A commit cannot wait for a damaged value that only a moment needs, so the reads are forgotten. */
-  #orStartOver(keep: () => void): void {
-    try {
-      keep();
-    } catch (error) {
-      if (!(error instanceof DamagedValue)) throw error;
-      this.#setKept([]);
-    }
-  }
-
   has(label: Uint8Array): boolean {
     return this.#find(latin1(label)) !== undefined;
   }
@@ -90,7 +67,7 @@ export class PostponedReads implements Postponed {
     else if (payload.length === 0 || isCrowded) lane.push(STATUS.POSTPONED, 0, NONE, 0, 0);
     else {
       if (read !== undefined) this.#drop(read);
-      this.running = this.#spare ?? new SlicedRead(this.#state);
+      this.running = this.#spare ?? new SlicedRead(this.#state, (lost) => this.#drop(lost));
       this.#spare = null;
       Object.assign(this.running, { label, isRepeated }).begin(bytes, command);
       this.resume(lane);
@@ -100,13 +77,13 @@ export class PostponedReads implements Postponed {
   resume(lane: ResultLane): void {
     const read = this.running!;
     let hasEnded = this.#runSlice(read, lane);
-    while (!hasEnded && read.moment.definition === null) {
+    while (!hasEnded && read.definition === null) {
       if (this.#state.budget.isSpent) return;
       hasEnded = this.#runSlice(read, lane);
     }
     this.running = null;
-    if (hasEnded) this.#spare = read.moment.definition === null ? null : read;
-    else if (!read.settleExpiry()) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
+    if (hasEnded) this.#spare = read.definition === null ? null : read;
+    else if (!read.view.settleExpiry()) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
     else {
       // The revision 1 tells the node that the command has begun.
       lane.push(STATUS.POSTPONED, 1, NONE, 0, 0);
@@ -116,15 +93,15 @@ export class PostponedReads implements Postponed {
 
   /** The lengths or the vectors of the document may change. */
   noteDocument({ name }: Definition, document: number): void {
-    for (const { moment } of this.kept) {
-      if (moment.definition!.name === name) moment.noteDocument(document);
+    for (const read of this.kept) {
+      if (read.definition!.name === name) read.noteDocument(document);
     }
   }
 
   /** The store has only these indexes now. A flush and a snapshot replace all of them. */
   followIndexes(indexes: readonly Definition[]): void {
     this.#spare = null;
-    this.#setKept(this.kept.filter(({ moment }) => indexes.includes(moment.definition!)));
+    this.#setKept(this.kept.filter(({ definition }) => indexes.includes(definition!)));
   }
 
   /** Call it once for each slice of background work. */
@@ -143,16 +120,19 @@ export class PostponedReads implements Postponed {
     } catch (error) {
       this.running = null;
       this.#drop(read);
-      throw error;
+      // The value may be one that only the moment had, so the read begins again.
+      if (!(error instanceof DamagedValue) || read.moment.files.size === 0) throw error;
+      lane.push(STATUS.POSTPONED, 0, NONE, 0, 0);
+      return true;
     }
   }
 
   #continue(read: SlicedRead, lane: ResultLane): void {
     read.isRepeated = true;
     read.idleSlices = 0;
-    const held = this.kept.filter(isActive).map(({ moment }) => moment.heldBytes);
+    const held = this.kept.filter(isActive).map(({ heldBytes }) => heldBytes);
     const isShort = held.reduce((sum, bytes) => sum + bytes) > SHARED_BYTES_MAX;
-    const mustWait = isShort && read.moment.heldBytes < Math.max(...held);
+    const mustWait = isShort && read.heldBytes < Math.max(...held);
     if (!mustWait && this.#runSlice(read, lane)) this.#drop(read);
     else lane.push(STATUS.POSTPONED, 0, NONE, 0, 0);
   }
@@ -169,37 +149,9 @@ export class PostponedReads implements Postponed {
   }
 
   #setKept(kept: readonly SlicedRead[]): void {
-    const hadAny = this.kept.length > 0;
+    const { moments } = this.#state;
+    for (const read of this.kept) if (!kept.includes(read)) moments.remove(read.moment);
+    for (const read of kept) if (!this.kept.includes(read)) moments.add(read.moment);
     this.kept = kept;
-    if (hadAny !== kept.length > 0) renewHooks(this.#state);
-  }
-
-  #keepPage(address: number): void {
-    for (const { moment } of this.kept) moment.keepPage(address);
-    this.#bound();
-  }
-
-  #keepRecord({ database, slab, address }: Table): void {
-    if (database !== 0) return;
-    const { record } = this.#state.scratch;
-    readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
-    if (!record.isTyped) return;
-    for (const { moment } of this.kept) {
-      if (KEY_TYPES[moment.definition!.keyType] !== record.bytes[record.valueAt]) continue;
-      const name = nameIn(record.bytes, record);
-      if (!coversKey(moment.definition!, name)) continue;
-      readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
-      moment.keepValue(name, record);
-    }
-    this.#bound();
-  }
-
-  /** The moments together may keep as much as a snapshot may. */
-  #bound(): void {
-    let bytes = 0;
-    for (const read of this.kept) {
-      bytes += read.moment.keptBytes;
-      if (bytes > this.#state.config.preimageBytesMax) this.#drop(read);
-    }
   }
 }

@@ -1,19 +1,29 @@
-/**
- * One lone search that runs in slices. It has a view of the store with a transaction's context of its own,
- * and with a moment in place of the pages. So it can rest at any of its yields while other requests run.
- */
+/** One lone search that runs in slices on a moment of the store (engine/moments). */
 import type { CommandView } from '../../../command.ts';
-import type { Pages } from '../../../engine/collections/page-table.ts';
-import { joinHooks } from '../../../engine/hooks.ts';
+import type { KeySpace } from '../../../commands/key-space.ts';
+import {
+  ENTRY_BYTES,
+  type Moment,
+  type MomentReader,
+  momentOf,
+} from '../../../engine/moments/moment.ts';
+import { MomentView } from '../../../engine/moments/view.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { newTxContext, type TxContext } from '../../../engine/transactions/context.ts';
+import { hasPassed } from '../../../engine/table/record.ts';
+import { storeOf } from '../../../engine/transactions/call.ts';
+import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { PHASE } from '../../../engine/transactions/progress.ts';
 import { continueWords, runWords } from '../../../engine/transactions/words.ts';
 import type { ResultLane } from '../../../results.ts';
-import { Moment } from './moment.ts';
+import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
+import type { DraftSearch } from '../index/draft-search.ts';
 
-export class SlicedRead {
+export class SlicedRead implements MomentReader {
+  readonly view: MomentView;
   readonly moment: Moment;
+  readonly canRestart = true;
+  readonly readsPages = true;
+  readonly lose: () => void;
   label = '';
   /** A copy of the read's words, because its batch is reused. */
   payload: Uint8Array = new Uint8Array(0);
@@ -21,63 +31,85 @@ export class SlicedRead {
   isRepeated = false;
   /** The slices of background work since its last attempt. */
   idleSlices = 0;
-  readonly #store: StoreState;
-  readonly #context: TxContext;
-  readonly #view: StoreState;
-  /** The fields in which the view differs from the store. */
-  readonly #own: Partial<StoreState>;
+  /** The index that the search has opened. Until it has, it walks the store's tables, so no write may run. */
+  definition: Definition | null = null;
+  /** The definitions as they were. */
+  space: DraftSearch | null = null;
+  /** The documents that may have changed since. The node's copies of lengths and vectors do not hold for them. */
+  readonly changed = new Set<number>();
+  /** The memory of the search's own sets, groups and results. */
+  heldBytes = 0;
   /** Null: the command has begun. */
   #command: CommandView | null = null;
 
-  constructor(store: StoreState) {
-    this.#store = store;
-    this.moment = new Moment(store);
-    this.#context = newTxContext(store.budget, store.config.findCommand);
-    this.#view = { ...store };
-    this.#own = {
-      pages: this.moment as unknown as Pages,
-      scratch: { ...store.scratch, transaction: this.#context },
-      hooks: joinHooks([]),
-      notifier: null,
-      paused: null,
-      snapshot: null,
-    };
+  constructor(store: StoreState, lose: (read: SlicedRead) => void) {
+    this.view = new MomentView(store, this);
+    this.moment = this.view.moment;
+    this.lose = () => lose(this);
   }
 
   /** Takes the present state and times of the store. An earlier command of this object must have ended. */
   begin(bytes: Uint8Array, command: CommandView): void {
-    const { hooks, scratch } = this.#store;
-    const { now, logTime, sentAt, call } = scratch.transaction;
     const { valueAt, valueBytes } = command;
-    Object.assign(this.#view, this.#store, this.#own);
-    Object.assign(this.#view.hooks, { uses: hooks.uses });
-    Object.assign(this.#context, { now, logTime, sentAt });
-    this.#context.call.reads = call.reads++;
+    this.view.begin();
     this.payload = bytes.slice(valueAt, valueAt + valueBytes);
     this.#command = { ...command, valueAt: 0 };
-    this.moment.begin();
+    this.definition = null;
+    this.space = null;
+    this.heldBytes = 0;
   }
 
   /** Does at most about so much work. True: the command has ended, and its result is pushed. */
   run(work: number, lane: ResultLane): boolean {
-    const { budget } = this.#store;
-    const { limit } = budget;
-    budget.limit = Math.min(limit, budget.spent + work);
-    if (this.#command === null) continueWords(this.#view, lane);
-    else runWords(this.#view, this.payload, this.#command, lane);
+    const { state, context } = this.view;
+    this.view.run(Math.min(state.budget.limit, state.budget.spent + work), () => {
+      if (this.#command === null) continueWords(state, lane);
+      else runWords(state, this.payload, this.#command, lane);
+    });
     this.#command = null;
-    budget.limit = limit;
-    this.moment.endSlice();
-    return this.#context.progress.phase === PHASE.IDLE;
+    return context.progress.phase === PHASE.IDLE;
   }
 
-  /**
-   * Call it once the index is open. False: the read has met a key whose time is up by the clocks, so it
-   * must wait for the log (apply/reads.ts). Later it finds keys of other moments, whose deadlines mean nothing.
-   */
-  settleExpiry(): boolean {
-    const { draft, sentAt, logTime } = this.#context;
-    this.#context.sentAt = 0;
-    return sentAt <= logTime || draft.earliestDeadline >= sentAt;
+  covers(database: number, name: string, type: number): boolean {
+    const definition = this.definition!;
+    return database === 0 && KEY_TYPES[definition.keyType] === type && coversKey(definition, name);
   }
+
+  /** A flush replaces the index, which ends the read. */
+  namesIn(): string[] {
+    return [];
+  }
+
+  noteDocument(document: number): void {
+    if (!this.changed.has(document)) this.moment.keptBytes += ENTRY_BYTES;
+    this.changed.add(document);
+  }
+
+  /** Gives a key that a draft has just found the value that it had. A search asks only for keys that were stored. */
+  restore(key: DraftKey, name: string, logTime: number): void {
+    const { moment } = this;
+    if (key.collection !== null) return;
+    const kept = moment.keptKey(0, name);
+    if (kept !== null) key.exists = !hasPassed(moment.headOf(kept).deadline, logTime);
+    if (!key.exists) return;
+    const { source, at, bytes } =
+      kept === null
+        ? moment.copy({ source: key.value, at: key.valueAt, bytes: key.valueBytes })
+        : moment.valueOf(kept);
+    if (kept !== null) key.type = source[at]!;
+    key.value = source;
+    key.valueAt = at;
+    key.valueBytes = bytes;
+  }
+}
+
+/** The search that has this view of the store. Null: the state is the store itself. */
+export function slicedReadOf(state: StoreState): SlicedRead | null {
+  return (momentOf(state)?.reader ?? null) as SlicedRead | null;
+}
+
+/** Counts memory that the running search holds. A negative number gives it back. */
+export function noteHeld(keys: KeySpace, bytes: number): void {
+  const read = keys.isLoneRead ? slicedReadOf(storeOf(keys)) : null;
+  if (read !== null) read.heldBytes += bytes;
 }

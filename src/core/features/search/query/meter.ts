@@ -3,7 +3,7 @@ import { WORK } from '../../../budget/budget.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import { noteHeld } from '../moments/moment.ts';
+import { noteHeld } from '../moments/sliced-read.ts';
 import { SEARCH_BYTES_MAX, SEARCH_STEPS_MAX } from './limits.ts';
 
 /** The steps of a search in the index's tree. */

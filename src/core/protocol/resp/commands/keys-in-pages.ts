@@ -1,12 +1,14 @@
 /** KEYS outside MULTI reads page after page, so that other requests run in between. */
+
 import { allowsListing } from '../../../access/check.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import { RespWriter } from '../../../commands/writer.ts';
+import { longReplyText, replyBytesMaxOf } from '../../../engine/quota/request-memory.ts';
 import {
   addScan,
   LONG_PATTERN,
   readPage,
-  TOO_MANY_KEYS,
+  TOO_MANY_KEYS_TEXT,
   writeKeys,
 } from '../../../features/keys/public.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
@@ -32,13 +34,21 @@ export function continueListing(call: Call, state: RespState, listing: Listing):
   }
   addScan(call, listing.cursor, LISTING_PAGE_KEYS, listing.pattern);
   call.blocks = true;
+  const { server } = call;
+  const usualMax = replyBytesMaxOf({
+    featureLevel: server.level(),
+    named: server.directory.named(),
+  });
+  const bytesMax = Math.max(LISTING_BYTES_MAX, usualMax);
+  const limit =
+    bytesMax === usualMax ? longReplyText(bytesMax) : `its reply may have ${bytesMax} bytes`;
   return (out, rows) => {
     const page = readPage(rows);
     listing.cursor = page.cursor;
     if (page.count > 0) listing.pages.push(encodeKeys(page.keys));
     listing.keys += page.count;
     listing.bytes += page.keys.length;
-    if (listing.bytes > LISTING_BYTES_MAX) TOO_MANY_KEYS(out, rows);
+    if (listing.bytes > bytesMax) out.error(`${TOO_MANY_KEYS_TEXT} (${limit})`);
     else if (page.cursor === 0) writeListing(out, listing);
     else return;
     state.listing = null;

@@ -81,6 +81,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'cold-redis', seconds: [30, 120], large: '', hasDeadlines: true },
   { name: 'value-repair', seconds: [10, 150], list: 'full', hasDeadlines: true },
   { name: 'long-replies', seconds: [40, 300], hasDeadlines: true },
+  { name: 'large-values', seconds: [70, 70], large: '', list: 'full', hasDeadlines: true },
   { name: 'large-file', seconds: [40, 40], large: '', list: 'full', hasDeadlines: true },
   { name: 'git-package', seconds: [170, 170], large: '', list: 'full', hasDeadlines: true },
   // The seeds must run scripts. Each runs in every world.

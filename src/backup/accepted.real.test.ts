@@ -4,7 +4,6 @@ import { spanOf } from '../core/commands/collection.ts';
 import { encodeHeldPop, TICKET_BYTES } from '../core/features/redelivery/held-pop.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { restoreMatching } from './restore/match.ts';
-import { Target } from './restore/target.ts';
 import { cutOverFrom } from './standby/switch-over.ts';
 import { LoneNode, Transcript } from './testing/backup-stage.ts';
 import { numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
@@ -68,7 +67,7 @@ test('an index that an undo cannot build stays a gap when the undo is repeated',
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot(SMALL)];
   await source.run(CREATE);
   await source.client.callAll(numbers(400).map(article));
-  const job = { plan: await source.backUp(), target: new Target(target.client), isDryRun: false };
+  const job = { plan: await source.backUp(), target: target.asTarget(), isDryRun: false };
   const choices = { pattern: Buffer.from('*'), database: null, overwrites: false, move: null };
   for (const progress of [new Transcript(), new Transcript()]) {
     await restoreMatching({ ...job, ...choices, account: progress.account });

@@ -1,6 +1,7 @@
 /** `kv backup history`: replays an archive, and reports what happened to one key. */
 
 import { dataTypeNamed } from '../core/apply/data-types.ts';
+import { BLOCKS_META } from '../core/commands/cells/blocks.ts';
 import { CELL_OVERHEAD_BYTES, TYPE } from '../core/commands/collection.ts';
 import { nameOfType } from '../core/commands/value-types.ts';
 import { CHANGE, ChangeLane } from '../core/engine/change-lane.ts';
@@ -156,10 +157,11 @@ function recordOf(state: StoreState, database: number | null, key: Uint8Array): 
 }
 
 function sizeOfTyped(bytes: Uint8Array, at: number): number {
+  const meta = new DataView(bytes.buffer, bytes.byteOffset + at + TYPED.META);
+  if (bytes[at] === TYPE.LONG_STRING) return meta.getInt32(BLOCKS_META.LENGTH, true);
   const [type, cells] = [dataTypeNamed(nameOfType(bytes[at]!)), countOfTyped(bytes, at)];
   if (type === null) return cells;
-  if (type.form === 'chunked')
-    return type.countIn(new DataView(bytes.buffer, bytes.byteOffset + at + TYPED.META));
+  if (type.form === 'chunked') return type.countIn(meta);
   return type.shape.metaBytes + quotaOfTyped(bytes, at) - CELL_OVERHEAD_BYTES * cells;
 }
 

@@ -4,7 +4,6 @@ import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
 import { VALUE_BYTES_MAX } from '../core/types.ts';
 import { CollectionCommands } from '../transfer/commands.ts';
 import { restoreMatching } from './restore/match.ts';
-import { Target } from './restore/target.ts';
 import { LoneNode, Transcript } from './testing/backup-stage.ts';
 import { start } from './testing/standby-stage.ts';
 
@@ -53,7 +52,7 @@ test('a restore brings an older pair back if it fits a request, and else names i
   const job = {
     plan,
     account: progress.account,
-    target: new Target(node.client),
+    target: node.asTarget(),
     pattern: Buffer.from('k*'),
   };
   expect(await restoreMatching({ ...job, ...choices })).toMatchObject({ restored: 1, tooLong: 1 });

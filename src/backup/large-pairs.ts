@@ -3,8 +3,10 @@
  * whole request (core/commands/pairs.ts). No tool can write such a pair again. So tools name its key,
  * and go on without the pair.
  */
-import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
+
+import { exceedsPair } from '../core/commands/pairs.ts';
 import { TX_BYTES_MAX } from '../core/transaction.ts';
+import { VALUE_BYTES_MAX } from '../core/types.ts';
 import { printable } from '../terminal/quoting.ts';
 import type { Words } from './restore/target.ts';
 
@@ -27,7 +29,8 @@ export const fitsRequest = (words: Words, otherBytes = 0): boolean =>
 
 /** Whether a cluster that serves clients would refuse the command. */
 export const hasLargePair = (words: Words): boolean =>
-  words.some((word, at) => at > 0 && bytesOf(words[at - 1]) + bytesOf(word) > PAIR_BYTES_MAX);
+  words.every((word) => bytesOf(word) <= VALUE_BYTES_MAX) &&
+  words.some((word, at) => at > 0 && exceedsPair(bytesOf(words[at - 1]), bytesOf(word)));
 
 export const largePairText = (
   key: Uint8Array,

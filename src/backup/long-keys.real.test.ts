@@ -10,7 +10,6 @@ import { until } from '../runtime/testing/cluster.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { restoreMatching } from './restore/match.ts';
-import { Target } from './restore/target.ts';
 import { cutOverFrom } from './standby/switch-over.ts';
 import { LoneNode, Transcript } from './testing/backup-stage.ts';
 import { start, TIMEOUT_MS } from './testing/standby-stage.ts';
@@ -41,7 +40,7 @@ test('both kinds of restore name a key above the limit, and bring the other keys
   const job = {
     plan,
     account: progress.account,
-    target: new Target(node.client),
+    target: node.asTarget(),
     pattern: Buffer.from('k*'),
   };
   expect(await restoreMatching({ ...job, ...choices })).toMatchObject({ restored: 1, tooLong: 1 });

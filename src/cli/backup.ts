@@ -19,13 +19,14 @@ import { holesOf, holeText } from '../backup/timeline.ts';
 import { BACKED_UP_PARTS, verifyArchive } from '../backup/verify.ts';
 import { exactDurationText } from '../base/quantities.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { typeName, wholeTypeNamed } from '../core/apply/data-types.ts';
+import { typeName } from '../core/apply/data-types.ts';
 import { formOf, type OutputForm, printFailure } from '../terminal/output.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
 import type { Account } from '../transfer/account.ts';
 import { demandWhole } from '../transfer/failure.ts';
+import { isOneValue } from '../transfer/parts.ts';
 import {
   chooseArchive,
   clusterOption,
@@ -349,7 +350,7 @@ function changeText({ time, event, state }: KeyEvent): string {
   const { type, value, expiresAt, isLeased } = state;
   const shown =
     typeof value === 'number'
-      ? countText(value, wholeTypeNamed(type) === null && type !== 'lost' ? 'element' : 'byte')
+      ? countText(value, isOneValue(type) || type === 'lost' ? 'byte' : 'element')
       : printable(value.subarray(0, SHOWN_BYTES_MAX)) +
         (value.length > SHOWN_BYTES_MAX ? `… (${value.length} bytes)` : '');
   const expiry = expiresAt === null ? [] : [`expires ${expiryText(expiresAt)}`];

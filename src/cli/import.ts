@@ -26,6 +26,7 @@ import { FileFault } from '../transfer/files/records.ts';
 import { demandSpare } from '../transfer/files/saved-writes.ts';
 import { TextFile } from '../transfer/files/text-file.ts';
 import { Fence } from '../transfer/follow/fence.ts';
+import { WIDEST } from '../transfer/limits.ts';
 import { QUEUE_TYPES } from '../transfer/parts.ts';
 import { RdbRecords } from '../transfer/rdb/from-rdb.ts';
 import { CommandsFollow, RdbFile } from '../transfer/rdb/rdb-file.ts';
@@ -223,9 +224,12 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
   let copy: FileImport | null = null;
   try {
     const source = await recordsIn(handle, path, flags, account).catch(refusing(path, 'byte'));
+    const rdb = source instanceof RdbRecords ? source : null;
     const isDryRun = flags.dryRun === true;
-    copy = new FileImport(source, { db: flags.db ?? null, pattern: flags.match, isDryRun });
     if (!isDryRun) target = await Target.open(flags.to, flags.timeout, access);
+    const limits = target?.limits ?? WIDEST;
+    if (rdb !== null) rdb.limits = limits;
+    copy = new FileImport(source, { db: flags.db ?? null, pattern: flags.match, isDryRun, limits });
     try {
       await copy.check(notesOn(account.progress));
     } catch (error) {
@@ -239,7 +243,6 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
     // An index would count each key's work against the limit of its request, so the keys come first.
     const declarations = flags.match === '*' ? (source.declarations ?? []) : [];
     await declareAll(target && sendingTo(target.connection), declarations, account, flags.db);
-    const rdb = source instanceof RdbRecords ? source : null;
     const loaded = target === null ? 0 : ((await rdb?.loadLibraries(target.connection)) ?? 0);
     if (loaded > 0)
       account.progress.say(`loaded ${countText(loaded, 'library', 'libraries')} of functions`);

@@ -36,6 +36,7 @@ import { type Moment, timeText } from '../terminal/time.ts';
 import type { Account } from '../transfer/account.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { demandWhole } from '../transfer/failure.ts';
+import { LongRequests } from '../transfer/long-requests.ts';
 import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../transfer/safety/open-copy.ts';
 import { roomAt } from '../transfer/safety/room.ts';
 import { WrittenKeys } from '../transfer/safety/written-keys.ts';
@@ -234,9 +235,10 @@ async function restore(
   const login = new RestoreLogin(reached, flags.allowOpenCopy === true, account.progress);
   const newClient = () => {
     const options = clientOptionsOf({ ...routes.access, login: login.access.login });
-    return new ApexClient(routes.addresses, { ...options, timeoutMs });
+    const long = new LongRequests(flags.nodes, timeoutMs, login.access);
+    return [new ApexClient(routes.addresses, { ...options, timeoutMs }), long] as const;
   };
-  const target = new Target(newClient());
+  const target = new Target(...newClient());
   const [written, connection] = [
     new WrittenKeys(),
     new ClusterConnection(flags.nodes, timeoutMs, access),
@@ -260,7 +262,7 @@ async function restore(
     await login.demandClosed(job, match === undefined && !flags.keepUsers);
     if (match === undefined) {
       const secure = async (users: readonly string[]): Promise<void> => {
-        if (await login.secure(users)) await target.replaceClient(newClient());
+        if (await login.secure(users)) await target.replaceClient(...newClient());
       };
       const changeSettings = (change: SettingValues) =>
         configure(http(), login.access, change, timeoutMs);

@@ -10,6 +10,8 @@
  * 4. A batch that exceeds a limit of the cluster is halved, down to one unit. Seams are cut last.
  *    So the cluster decides how much work is too much, and a tool needs to know none of its limits.
  * 5. Nothing is sent after a failure, and every later wait throws it.
+ * 6. A *long* command exceeds a frame. Its words are not copied, and its batch is the only one in flight, with
+ *    no room behind it. So a tool holds about one such value for each group.
  */
 
 import { assert } from '../base/assert.ts';
@@ -22,6 +24,8 @@ import { COMMAND_BYTES, CommandList, LIST_HEAD_BYTES } from '../core/commands/pa
 import { ListReader } from '../core/engine/transactions/payload-reader.ts';
 import type { Words } from '../core/features/talk.ts';
 import { RespReader, type RespReply, textOf } from '../core/protocol/resp/client.ts';
+import { TX_BYTES_MAX } from '../core/transaction.ts';
+import { VALUE_BYTES_MAX } from '../core/types.ts';
 import { TransferFailure } from './failure.ts';
 
 const BATCHES_AT_ONCE = 4;
@@ -31,8 +35,27 @@ export const BATCH_WORK_MAX = 2 ** 27;
 /** Where an encoded command has its number of words. */
 const WORDS_AT = 4;
 
-export const argumentsOf = (words: Words): Arguments =>
-  Arguments.of(words.map((word) => (word instanceof Uint8Array ? word : latin1Bytes(`${word}`))));
+/** The rest of a request is for its head. */
+const COMMAND_BYTES_MAX = TX_BYTES_MAX - 512 * 1024;
+
+/** The words of a payload's long commands, by their places in it. The payload has only their first two words. */
+export type LongCommands = ReadonlyMap<number, readonly Uint8Array[]>;
+
+export function isLongCommand(bytes: ArrayLike<number>, count = bytes.length): boolean {
+  for (let word = 0, sum = 0; word < count; word++) {
+    sum += 4 + bytes[word]!;
+    if (bytes[word]! > VALUE_BYTES_MAX || sum > COMMAND_BYTES_MAX) return true;
+  }
+  return false;
+}
+
+export const wordsIn = (args: Arguments): Uint8Array[] =>
+  Array.from({ length: args.count }, (_, word) => args.view(word));
+
+export const bytesOfWord = (word: Words[number]): Uint8Array =>
+  word instanceof Uint8Array ? word : latin1Bytes(`${word}`);
+
+export const argumentsOf = (words: Words): Arguments => Arguments.of(words.map(bytesOfWord));
 
 /** The numbers of a batch's first unit, and of the one after its last. */
 export interface Units {
@@ -45,7 +68,7 @@ export interface BatchSender {
   /** The commands that come first in each request. */
   head(units: Units): readonly Words[];
   /** Returns `early` if the group has changed nothing, because it lacks earlier units. */
-  send(payload: Uint8Array, units: Units): Promise<unknown>;
+  send(payload: Uint8Array, units: Units, long: LongCommands): Promise<unknown>;
   /** The database of the head. By default it is 0. */
   readonly database?: number;
   /** The head is one command, and each unit only adds words to it. */
@@ -63,6 +86,8 @@ class Batch {
   readonly commandsAt = [0];
   /** The numbers of the units that a seam joins to the unit before. */
   readonly seams = new Set<number>();
+  /** The long commands, by their numbers in `list`. */
+  readonly long = new Map<number, Uint8Array[]>();
   readonly first: number;
   units = 0;
   words = 0;
@@ -94,6 +119,7 @@ export class Batcher {
   readonly #sender: BatchSender;
   #batch = new Batch(0);
   #inFlight = 0;
+  #isSendingLong = false;
   /** This promise settles when all batches so far are applied or have failed. */
   #latest: Promise<unknown> = Promise.resolve();
   #failure: unknown = null;
@@ -105,8 +131,8 @@ export class Batcher {
 
   /** Whether the open batch is full. If it is, wait for `room` before the next unit. */
   get isFull(): boolean {
-    const { list, units, words, work } = this.#batch;
-    if (work >= BATCH_WORK_MAX) return true;
+    const { list, units, words, work, long } = this.#batch;
+    if (work >= BATCH_WORK_MAX || long.size > 0 || this.#isSendingLong) return true;
     const most = this.#sender.limits ?? USUAL_LIMITS;
     const commands = Math.max(list.commands, units);
     return commands >= most.commands || words >= most.words || list.used >= most.bytes;
@@ -118,7 +144,10 @@ export class Batcher {
 
   /** Adds a command to the open unit. Nothing may be awaited until `endUnit`. */
   add(args: Arguments, database: number): void {
-    this.#batch.list.add(args, 0, database, false);
+    const { list, long } = this.#batch;
+    const words = isLongCommand(args.bytes, args.count) ? wordsIn(args) : null;
+    if (words !== null) long.set(list.commands, words);
+    list.add(words === null ? args : argumentsOf(words.slice(0, 2)), 0, database, false);
     this.#batch.words += args.count;
   }
 
@@ -171,7 +200,9 @@ export class Batcher {
     const [batch, earlier] = [this.#batch, this.#latest];
     if (batch.units === 0 || this.#failure !== null) return;
     const { batchesAtOnce = BATCHES_AT_ONCE } = this.#sender;
-    if (this.#inFlight >= (this.isFull && !batch.waits ? batchesAtOnce : 1)) return;
+    const waits = batch.waits || batch.long.size > 0 || this.#isSendingLong;
+    if (this.#inFlight >= (this.isFull && !waits ? batchesAtOnce : 1)) return;
+    this.#isSendingLong = batch.long.size > 0;
     const units = { from: batch.first, to: batch.first + batch.units };
     this.#batch = new Batch(units.to);
     this.#inFlight++;
@@ -181,6 +212,7 @@ export class Batcher {
       })
       .then(() => {
         this.#inFlight--;
+        this.#isSendingLong = false;
         this.#dispatch();
         for (const wake of this.#waiters.splice(0)) wake();
         return earlier;
@@ -190,12 +222,13 @@ export class Batcher {
   async #send(batch: Batch, units: Units, earlier: Promise<unknown>): Promise<void> {
     assert(batch.list.used === batch.bytesAt.at(-1), 'internal', 'a batch ends within a unit');
     const { from, to } = units;
-    const payload = this.#payloadOf(batch, units);
+    const { payload, long } = this.#payloadOf(batch, units);
+    const send = () => this.#sender.send(payload, units, long);
     try {
       if (payload.length <= PAIR_BYTES_MAX || batch.seamlessCut(units) === null) {
-        if ((await this.#sender.send(payload, units)) !== 'early') return;
+        if ((await send()) !== 'early') return;
         await earlier;
-        if (this.#failure !== null || (await this.#sender.send(payload, units)) !== 'early') return;
+        if (this.#failure !== null || (await send()) !== 'early') return;
         throw new TransferFailure(EXIT.ERROR, 'a group has lost changes. Start again.');
       }
     } catch (error) {
@@ -207,15 +240,20 @@ export class Batcher {
     await this.#send(batch, { from: middle, to }, earlier);
   }
 
-  #payloadOf({ list, bytesAt, commandsAt, first }: Batch, units: Units): Uint8Array {
+  #payloadOf({ list, bytesAt, commandsAt, first, long: all }: Batch, units: Units) {
     const [sender, from, to] = [this.#sender, units.from - first, units.to - first];
     const payload = new CommandList();
     for (const head of sender.head(units))
       payload.add(argumentsOf(head), 0, sender.database ?? 0, false);
     const commands = commandsAt[to]! - commandsAt[from]!;
+    const long = new Map<number, Uint8Array[]>();
+    for (const [at, words] of all) {
+      const place = at - commandsAt[from]!;
+      if (place >= 0 && place < commands) long.set(payload.commands + place, words);
+    }
     if (sender.joinsWords) {
       assert(
-        payload.commands === 1 && commands === to - from,
+        payload.commands === 1 && commands === to - from && long.size === 0,
         'internal',
         'only words can be joined',
       );
@@ -231,7 +269,7 @@ export class Batcher {
       payload.commands += commands;
     }
     payload.finish();
-    return payload.bytes.subarray(0, payload.used);
+    return { payload: payload.bytes.subarray(0, payload.used), long };
   }
 }
 

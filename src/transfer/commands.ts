@@ -1,4 +1,4 @@
-/** The commands that build a collection from its parts. */
+/** The commands that build a collection or a long string from its parts. */
 
 import type { Word } from '../../clients/js/apex_kv.mjs';
 import { chunkedTypeNamed, wholeTypeNamed } from '../core/apply/data-types.ts';
@@ -24,11 +24,17 @@ const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as con
 export class CollectionCommands {
   #head: StreamHead | null = null;
   #hasEntries = false;
-  /** The iterator for the next chunk of a chunked type. Only that of the first chunk matters. */
+  /** The number of the next chunk or range. Only that of the first one matters. */
   #iterator = FIRST_ITERATOR;
   readonly #released: PendingEntry[] = [];
 
-  *of(part: Exclude<Part, { type: 'string' }>): Generator<Template> {
+  *of(part: Part): Generator<Template> {
+    if ('offset' in part) {
+      // The last byte comes first. It gives the string its length, and fails at once if that is too much.
+      if (this.#iterator++ === FIRST_ITERATOR) yield ['SETRANGE', KEY, part.length - 1, '\0'];
+      return yield ['SETRANGE', KEY, part.offset, part.bytes];
+    }
+    if (part.type === 'string') return yield ['SET', KEY, part.value];
     if (part.type === 'stream') return yield* this.#ofStream(part);
     if ('value' in part) return yield wholeTypeNamed(part.type)!.writeCommand(KEY, part.value);
     if ('chunk' in part) {

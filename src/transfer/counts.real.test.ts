@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { restoreMatching } from '../backup/restore/match.ts';
-import { Target } from '../backup/restore/target.ts';
 import { LoneNode, Transcript } from '../backup/testing/backup-stage.ts';
 import * as importing from '../cli/import.ts';
 import { newProgram, runProgram } from '../cli/program.ts';
@@ -60,7 +59,7 @@ test('a restore of some keys', async () => {
   const [plan, target] = [await (await filledNode()).backUp(), await LoneNode.boot({ quotaBytes })];
   const [progress, pattern] = [new Transcript(), Buffer.from('*')];
   const choices = { pattern, database: null, overwrites: false, isDryRun: false, move: null };
-  const job = { plan, account: progress.account, target: new Target(target.client), ...choices };
+  const job = { plan, account: progress.account, target: target.asTarget(), ...choices };
   await expect(restoreMatching(job)).rejects.toThrow('the quota is used up');
   const stored = await target.run('DBSIZE');
   expect(progress.lines).toContain(`wrote ${stored} keys; it is safe to restore again`);

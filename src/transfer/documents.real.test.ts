@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { restoreMatching } from '../backup/restore/match.ts';
-import { Target } from '../backup/restore/target.ts';
 import { MirroredKeys } from '../backup/standby/keys.ts';
 import { LoneNode, Transcript } from '../backup/testing/backup-stage.ts';
 import { dump, FAR } from '../cli/testing/every-type.ts';
@@ -75,7 +74,7 @@ test('a backup restores them, as a whole and by a pattern', async () => {
   const { node, before } = await filled();
   const plan = await node.backUp();
   await node.run('DEL large', 'JSON.SET small $.b 3');
-  const job = { plan, account: new Transcript().account, target: new Target(node.client) };
+  const job = { plan, account: new Transcript().account, target: node.asTarget() };
   const choices = { database: null, overwrites: true, isDryRun: false, move: null };
   const report = await restoreMatching({ ...job, ...choices, pattern: Buffer.from('*') });
   expect(report).toMatchObject({ restored: 1, overwritten: 1, equal: 1 });

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { codeOf } from '../client/refusals.ts';
 import { chunkedTypeNamed } from '../core/apply/data-types.ts';
+import { latin1 } from '../core/commands/arguments.ts';
 import type { ChunkedType } from '../core/features/data-type.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { isDefaultWindow } from '../core/rdb/parts.ts';
@@ -17,6 +18,7 @@ import {
   type StreamHead,
 } from './parts.ts';
 import { fieldOf, replyAt } from './redis/survey.ts';
+import { rangeOf } from './string-ranges.ts';
 
 export const PAGE_ELEMENTS = 1000;
 export const PAGE_BYTES = 1024 * 1024;
@@ -108,13 +110,25 @@ export class Pages {
 
   /**
    * Yields the collection's parts. Throws KeyChanged. A scan may return an element twice. With `mayTear`,
-   * a list is read once and in small pages, so one that changes may lose or repeat elements.
+   * a list or a string is read once and in small pages, so one that changes may be torn.
    */
   of(type: PagedType, mayTear = false): AsyncGenerator<Part> {
     if (type === 'stream') return this.#stream();
+    if (type === 'string') return this.#string(mayTear);
     if (type === 'list') return mayTear ? this.#listPages() : this.#list();
     const chunked = chunkedTypeNamed(type);
     return chunked === null ? this.#scan(type as keyof typeof SCANS) : this.#chunks(chunked);
+  }
+
+  async *#string(mayTear: boolean): AsyncGenerator<Part> {
+    const { value } = await this.#ask(() => [mayTear ? 'STRLEN' : 'GET', this.#key]);
+    if (value === null) throw new KeyChanged();
+    if (!mayTear) return yield { type: 'string', value };
+    for (let at = 0, length = Number(latin1(value)); at < length; at += PAGE_BYTES) {
+      const last = Math.min(length, at + PAGE_BYTES) - 1;
+      const page = await this.#ask(() => ['GETRANGE', this.#key, `${at}`, `${last}`]);
+      yield rangeOf(length, at, page.value!);
+    }
   }
 
   async *#chunks(type: ChunkedType): AsyncGenerator<Part> {

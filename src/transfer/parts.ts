@@ -1,10 +1,12 @@
 /** A key of any type on its way into or out of a cluster. A large collection has several parts. */
 
 import { wholeTypeNamed } from '../core/apply/data-types.ts';
-import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
+import { exceedsPair } from '../core/commands/pairs.ts';
 import type { WholeType } from '../core/features/data-type.ts';
+import { ENTRY_SLACK_BYTES } from '../core/features/streams/public.ts';
 import type { ModuleType, Produced, Window } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
+import { WIDEST } from './limits.ts';
 
 type Bytes = Uint8Array;
 
@@ -12,6 +14,7 @@ export type KeyType = Part['type'];
 
 export type Part =
   | { readonly type: 'string'; readonly value: Bytes }
+  | RangePart
   /** A value of a whole type has one part (core/features/data-type.ts). */
   | { readonly type: ModuleType; readonly value: Bytes }
   | { readonly type: 'list' | 'set'; readonly elements: readonly Bytes[] }
@@ -22,7 +25,16 @@ export type Part =
   /** A part of a chunked type. Its chunk has been checked. */
   | { readonly type: ModuleType; readonly chunk: Bytes };
 
-/** Whether a key of this type has one part with a `value`, and never pages. */
+/** Some bytes of a long string. Its ranges ascend, and it has zeros between them (string-ranges.ts). */
+export interface RangePart {
+  readonly type: 'string';
+  /** The length of the whole string. */
+  readonly length: number;
+  readonly offset: number;
+  readonly bytes: Bytes;
+}
+
+/** Whether one part with a `value` can hold a key of this type. */
 export const isOneValue = (type: string): boolean =>
   type === 'string' || wholeTypeNamed(type) !== null;
 
@@ -104,12 +116,18 @@ export const idText = (id: bigint): string => `${id >> 64n}-${BigInt.asUintN(64,
 export const bytesIn = (words: readonly { readonly length: number }[]): number =>
   words.reduce((sum, { length }) => sum + length, 0);
 
+export function wordsOfPart(part: Part): readonly Bytes[] {
+  if (part.type === 'stream') return part.entries.flatMap(({ fields }) => fields);
+  if ('elements' in part) return part.elements;
+  return ['value' in part ? part.value : 'chunk' in part ? part.chunk : part.bytes];
+}
+
 /** The store adds at most this to each field and value of an entry. */
 const ENTRY_WORD_BYTES = 5;
 
 /** Returns why a cluster refuses these bytes as a value of the type, or null. */
-export const whyNoValue = (type: WholeType, bytes: Bytes): string | null =>
-  bytes.length > VALUE_BYTES_MAX ? 'value over 8 MiB' : type.whyInvalid(bytes);
+export const whyNoValue = (type: WholeType, bytes: Bytes, { value } = WIDEST): string | null =>
+  bytes.length > value.bytes ? `value over ${value.text}` : type.whyInvalid(bytes);
 
 /** Returns how a cluster would change a part that it accepts from another server, or null. */
 export const whyAltered = (part: Part): string | null =>
@@ -118,22 +136,30 @@ export const whyAltered = (part: Part): string | null =>
     wholeTypeNamed(part.type)!.whyAltered?.(part.value)) ||
   null;
 
-/** Returns which limit the key or the part exceeds, or null if a cluster can hold both. */
-export function whyTooLarge(key: Bytes, part: Part): string | null {
+/** Returns which limit the key or the part exceeds, or null if a cluster with these limits can hold both. */
+export function whyTooLarge(key: Bytes, part: Part, limits = WIDEST): string | null {
+  const { string, value } = limits;
   if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
-  if (part.type === 'string')
-    return part.value.length > VALUE_BYTES_MAX ? 'value over 8 MiB' : null;
-  if ('value' in part) return whyNoValue(wholeTypeNamed(part.type)!, part.value);
+  if (part.type === 'string') {
+    const { length } = 'value' in part ? part.value : part;
+    return length > string.bytes ? `value over ${string.text}` : null;
+  }
+  if ('value' in part) return whyNoValue(wholeTypeNamed(part.type)!, part.value, limits);
   if ('chunk' in part) return null;
   if (part.type === 'stream') {
+    const slack = value.bytes > VALUE_BYTES_MAX ? ENTRY_SLACK_BYTES : 0;
     const isLarge = ({ fields }: StreamEntry): boolean =>
-      bytesIn(fields) + ENTRY_WORD_BYTES * fields.length > VALUE_BYTES_MAX;
-    return part.entries.some(isLarge) ? 'entry over 8 MiB' : null;
+      bytesIn(fields) + ENTRY_WORD_BYTES * fields.length > value.bytes + slack ||
+      fields.some(({ length }) => length > value.bytes);
+    return part.entries.some(isLarge) ? `entry over ${value.text}` : null;
   }
   const { elements } = part;
-  if (elements.some(({ length }) => length > VALUE_BYTES_MAX)) return 'element over 8 MiB';
+  const isLongName = ({ length }: Bytes, at: number): boolean =>
+    length > VALUE_BYTES_MAX && part.type !== 'list' && (part.type !== 'hash' || at % 2 === 0);
+  if (elements.some(isLongName)) return 'member or field name over 8 MiB';
+  if (elements.some(({ length }) => length > value.bytes)) return `element over ${value.text}`;
   const isLargePair = ({ length }: Bytes, at: number): boolean =>
-    at % 2 === 1 && length + elements[at - 1]!.length > PAIR_BYTES_MAX;
+    at % 2 === 1 && exceedsPair(elements[at - 1]!.length, length);
   return part.type === 'hash' && elements.some(isLargePair) ? 'field and value over 15 MiB' : null;
 }
 

@@ -11,6 +11,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import type { Commands } from './connection.ts';
 import { FieldTimes } from './field-times.ts';
+import { type Limits, WIDEST } from './limits.ts';
 import {
   askAboutKeys,
   hasChanged,
@@ -73,6 +74,8 @@ export interface Batch {
 export interface ReaderOptions {
   /** Whether the user may call PTTL and PEXPIRETIME. One is enough. */
   readonly tells: { readonly remaining: boolean; readonly exact: boolean };
+  /** A key that exceeds these is left out. By default they are the widest. */
+  readonly limits?: Limits;
   /** Why collections are left out. Without it they are read. */
   readonly whyNoCollections?: string | null;
   /** A comparison notices a change by its own means. So it need not stall a server to read a list at one moment. */
@@ -117,10 +120,12 @@ export class KeyReader {
   readonly #server: Server;
   readonly #options: ReaderOptions;
   readonly #fieldTimes: FieldTimes;
+  readonly #limits: Limits;
 
   constructor(server: Server, options: ReaderOptions) {
     this.#server = server;
     this.#options = options;
+    this.#limits = options.limits ?? WIDEST;
     this.#fieldTimes = new FieldTimes(server, options.note);
   }
 
@@ -176,7 +181,8 @@ export class KeyReader {
     for (const found of await this.#measure(keys, batch.skipped)) {
       const { key, type, length } = found;
       if (postpones(type)) continue;
-      if (!isOneValue(type) && (length > PAGE_ELEMENTS || found.bytes > PAGE_BYTES)) {
+      const isPaged = !isOneValue(type) && (length > PAGE_ELEMENTS || found.bytes > PAGE_BYTES);
+      if (isPaged || (type === 'string' && found.bytes > VALUE_BYTES_MAX)) {
         batch.large.push({ key, type, length, parts: this.#pagesOf(found) });
         continue;
       }
@@ -209,7 +215,7 @@ export class KeyReader {
     const others: number[] = [];
     for (const [at, key] of keys.entries()) {
       const bytes = Number(textOf(lengths[at]!));
-      const fits = bytes <= VALUE_BYTES_MAX && key.length <= KEY_BYTES_MAX;
+      const fits = bytes <= this.#limits.string.bytes && key.length <= KEY_BYTES_MAX;
       if (fits) strings.push({ key, type: 'string', length: 1, bytes });
       else others.push(at);
     }
@@ -232,7 +238,8 @@ export class KeyReader {
 
   async #whySkipped(key: Uint8Array, type: string, length: RespReply): Promise<string | null> {
     if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
-    if (type === 'string') return length.kind === '-' ? CHANGED : 'value over 8 MiB';
+    if (type === 'string')
+      return length.kind === '-' ? CHANGED : `value over ${this.#limits.string.text}`;
     if (type === 'lease') return 'a lease ends with its holder';
     const foreign = await this.#whyForeign(key, type);
     if (foreign !== null) return foreign;
@@ -291,11 +298,11 @@ export class KeyReader {
         const whole = { type, ...part } as Part;
         const expiry = this.#expiryIn(times);
         if (whole.type === 'hash') hashes.push({ ...found, part: whole, expiry });
-        else addTo(batch, found, [whole], expiry);
+        else this.#addTo(batch, found, [whole], expiry);
       }
     }
     for (const [at, part] of (await this.#fieldTimes.addTo(hashes)).entries()) {
-      if (hasFields(part)) addTo(batch, hashes[at]!, [part], hashes[at]!.expiry);
+      if (hasFields(part)) this.#addTo(batch, hashes[at]!, [part], hashes[at]!.expiry);
     }
     for (const found of keys) if (!(found.type in READS)) await this.#addPaged(batch, found);
     return batch;
@@ -307,7 +314,7 @@ export class KeyReader {
     const parts: Part[] = [];
     try {
       for await (const part of this.#pagesOf(found)) parts.push(part);
-      addTo(batch, found, parts, await this.expiryOf(key));
+      this.#addTo(batch, found, parts, await this.expiryOf(key));
     } catch (error) {
       if (!(error instanceof KeyChanged)) throw error;
       if ((await this.expiryOf(key)) !== 'gone') batch.skipped.push({ key, type, reason: CHANGED });
@@ -327,14 +334,16 @@ export class KeyReader {
     const leftMs = remaining ? times[0]! : times[0]! - BigInt(Date.now());
     return { leftMs, readAt: performance.now(), at: exact ? times.at(-1)! : null };
   }
+
+  #addTo(batch: Batch, found: Found, parts: Part[], expiry: Expiry | null | 'gone'): void {
+    if (expiry === 'gone') return;
+    const { key, type } = found;
+    const reason = parts
+      .map((part) => whyTooLarge(key, part, this.#limits))
+      .find((each) => each !== null);
+    if (reason === undefined) batch.items.push({ key, parts, expiry });
+    else batch.skipped.push({ key, type, reason });
+  }
 }
 
 const hasFields = ({ elements }: HashPart): boolean => elements.length > 0;
-
-function addTo(batch: Batch, found: Found, parts: Part[], expiry: Expiry | null | 'gone'): void {
-  if (expiry === 'gone') return;
-  const { key, type } = found;
-  const reason = parts.map((part) => whyTooLarge(key, part)).find((each) => each !== null);
-  if (reason === undefined) batch.items.push({ key, parts, expiry });
-  else batch.skipped.push({ key, type, reason });
-}

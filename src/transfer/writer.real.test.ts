@@ -10,7 +10,7 @@ const to = { db: 0, key: Buffer.from('large') };
 const elements = Array.from({ length: 8 }, (_, n) => Buffer.alloc(100_000, n));
 
 async function begin(node: LoneNode, client = node.client) {
-  const upload = new Upload(client, to);
+  const upload = new Upload(client, node.long, to);
   await upload.add({ type: 'list', elements });
   const [staged] = ((await node.run('KEYS *:partial:*')) as string[]).sort();
   return { upload, staged: staged! };
@@ -35,7 +35,7 @@ test('eviction spares a staged key, and the end of its lease removes it', async 
 test('eviction spares a staged hash with expiring fields', async () => {
   const node = await LoneNode.boot();
   await node.run('SETTINGS SET maxmemory 6000000 maxmemory-policy volatile-ttl');
-  const upload = new Upload(node.client, to);
+  const upload = new Upload(node.client, node.long, to);
   for (let round = 0; round < 3; round++) {
     const pairs = elements.flatMap((value, n) => [Buffer.from(`${round}:${n}`), value]);
     await upload.add({ type: 'hash', elements: pairs, expiresAt: Array(8).fill(4e12) });
@@ -51,7 +51,7 @@ test('eviction spares a staged hash with expiring fields', async () => {
 
 test('a hash may get expiring fields after its first request', async () => {
   const node = await LoneNode.boot({ groupCount: 3 });
-  const upload = new Upload(node.client, to);
+  const upload = new Upload(node.client, node.long, to);
   await upload.add({ type: 'hash', elements });
   await upload.add({
     type: 'hash',

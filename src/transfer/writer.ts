@@ -5,7 +5,9 @@
  * A key appears whole or not at all. A small one takes one transaction. A large one grows under
  * another name, and is then renamed. A lease removes that staged key if the writer dies, and keeps
  * eviction away from it. A time to live would attract eviction, so it serves only where a lease is not enough.
+ * A long string takes one transaction too: a few ranges if it is sparse, and otherwise one long word.
  */
+
 import { randomBytes } from 'node:crypto';
 import {
   ApexClient,
@@ -23,12 +25,15 @@ import { routesOf } from '../client/endpoints.ts';
 import { readRefusal } from '../client/refusals.ts';
 import { accessErrorOf } from '../client/resp-login.ts';
 import type { Words } from '../core/features/talk.ts';
-import { KEY_BYTES_MAX } from '../core/types.ts';
+import { textOf } from '../core/protocol/resp/client.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 import { printable } from '../terminal/quoting.ts';
-import { Batcher, refusalIn } from './batcher.ts';
+import { Batcher, bytesOfWord, isLongCommand, refusalIn } from './batcher.ts';
 import { CollectionCommands, KEY, type Template } from './commands.ts';
 import { isPassing, TransferFailure, unlessRefused } from './failure.ts';
-import { hasExpiringFields, type Part } from './parts.ts';
+import { isFailedRequest, LongRequests, RequestError } from './long-requests.ts';
+import { bytesIn, hasExpiringFields, type Part, type RangePart } from './parts.ts';
+import { joinRanges } from './string-ranges.ts';
 
 const REQUEST_BYTES = 512 * 1024;
 /** What a word counts beyond its bytes. It bounds the elements of a request. */
@@ -54,11 +59,13 @@ export interface WholeKey {
 
 export class KeyWriter {
   readonly #client: ApexClient;
+  readonly #long: LongRequests;
   /** The cluster has refused an MSET: it has several groups or little room, or the user lacks the right. */
   #isMsetRefused = false;
 
-  private constructor(client: ApexClient) {
+  private constructor(client: ApexClient, long: LongRequests) {
     this.#client = client;
+    this.#long = long;
   }
 
   /** Connects to the cluster. `timeoutMs` is how long the cluster may be unavailable. */
@@ -66,7 +73,10 @@ export class KeyWriter {
     const { addresses, access } = await routesOf(to, given);
     const waits = { timeoutMs, stallTimeoutMs: Math.ceil(timeoutMs / 3) };
     const options = { ...clientOptionsOf(access), ...waits, redirects: false };
-    return new KeyWriter(new ApexClient(addresses, options));
+    return new KeyWriter(
+      new ApexClient(addresses, options),
+      new LongRequests(to, timeoutMs, given),
+    );
   }
 
   /**
@@ -74,8 +84,8 @@ export class KeyWriter {
    * TransferFailure or AccessError.
    */
   async write(to: Destination, parts: readonly Part[], expiry: Expiry): Promise<boolean> {
-    const [first] = parts;
-    if (first?.type === 'string') return await putString(this.#client, to, first.value, expiry);
+    const value = shortStringIn(parts[0]!);
+    if (value !== null) return await putString(this.#client, to, value, expiry);
     const upload = this.begin(to);
     for (const part of parts) await upload.add(part);
     return await upload.finish(expiry);
@@ -97,7 +107,7 @@ export class KeyWriter {
       await allEnded(strings.map(one));
     };
     const byDatabase = Map.groupBy(keys, ({ to, part, expiry }) => {
-      const isSmall = part.type === 'string' && to.key.length + part.value.length <= SMALL_BYTES;
+      const isSmall = to.key.length + (shortStringIn(part)?.length ?? Infinity) <= SMALL_BYTES;
       const isLasting = (expiry.expiresAtMs ?? expiry.ttlMs) === undefined;
       return isSmall && isLasting && !this.#isMsetRefused ? to.db : null;
     });
@@ -110,7 +120,7 @@ export class KeyWriter {
 
   /** Begins to write a key whose parts come one by one. Check each with `whyTooLarge`. */
   begin(to: Destination): Upload {
-    return new Upload(this.#client, to);
+    return new Upload(this.#client, this.#long, to);
   }
 
   close(): Promise<void> {
@@ -123,6 +133,11 @@ export async function allEnded(writes: readonly Promise<unknown>[]): Promise<voi
   const failed = (await Promise.allSettled(writes)).find((it) => it.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
 }
+
+const shortStringIn = (part: Part): Uint8Array | null =>
+  part.type === 'string' && 'value' in part && part.value.length <= VALUE_BYTES_MAX
+    ? part.value
+    : null;
 
 async function putString(
   client: ApexClient,
@@ -139,9 +154,11 @@ async function putString(
 
 export class Upload {
   readonly #client: ApexClient;
+  readonly #long: LongRequests;
   readonly #to: Destination;
   readonly #commands = new CollectionCommands();
   #string: Uint8Array | null = null;
+  readonly #ranges: RangePart[] = [];
   /** The commands of the first request. It is the only one for most keys. */
   readonly #first: Template[] = [];
   #firstBytes = 0;
@@ -153,14 +170,16 @@ export class Upload {
   /** A field that keeps a staged hash from ending with its other fields, or null if none is needed. */
   #placeholder: Uint8Array | null = null;
 
-  constructor(client: ApexClient, to: Destination) {
+  constructor(client: ApexClient, long: LongRequests, to: Destination) {
+    this.#long = long;
     this.#client = client;
     this.#to = to;
   }
 
   async add(part: Part): Promise<void> {
     if (part.type === 'string') {
-      this.#string = part.value;
+      if ('value' in part) this.#string = part.value;
+      else if (this.#ranges.length === 0 || part.bytes.length > 0) this.#ranges.push(part);
       return;
     }
     this.#hasExpiringFields ||= hasExpiringFields(part);
@@ -170,7 +189,15 @@ export class Upload {
 
   /** Completes the key. Returns false if the key exists and `onlyIfMissing` is set. */
   async finish(expiry: Expiry): Promise<boolean> {
-    if (this.#string !== null) return await putString(this.#client, this.#to, this.#string, expiry);
+    const ranges = this.#ranges;
+    if (WORD_BYTES * ranges.length + bytesIn(ranges.map(({ bytes }) => bytes)) > REQUEST_BYTES)
+      this.#string = joinRanges(ranges);
+    for (const range of ranges) this.#first.push(...this.#commands.of(range));
+    if (this.#string !== null) {
+      if (this.#string.length <= VALUE_BYTES_MAX)
+        return await putString(this.#client, this.#to, this.#string, expiry);
+      this.#first.push(['SET', KEY, this.#string]);
+    }
     const { key } = this.#to;
     const last = [...this.#commands.last(), expiring(expiry)];
     if (this.#growing === null) {
@@ -284,8 +311,8 @@ export class Upload {
       database: this.#to.db,
       limits: LIMITS,
       head: () => head().map((command) => withKey(command, key)),
-      send: async (payload) => {
-        const result = await this.#client.callEncoded(payload).catch(unlessLost);
+      send: async (payload, _, long) => {
+        const result = await this.#long.call(this.#client, payload, long).catch(unlessLost);
         const refusal = result === undefined ? null : refusalIn(payload, result);
         if (refusal === null) return;
         const isGone = refusal.text === 'ERR no such key';
@@ -300,15 +327,30 @@ export class Upload {
   async #replace(commands: readonly Template[]): Promise<boolean> {
     assert(this.#growing?.batcher.isIdle ?? true, 'internal', 'a key would appear in part');
     const { key, onlyIfMissing } = this.#to;
-    return (await this.#send(key, commands, onlyIfMissing ? [{ key, revision: 0 }] : [])) !== null;
+    return (await this.#send(key, commands, onlyIfMissing)) !== null;
   }
 
   async #send(
     key: Uint8Array,
     commands: readonly Template[],
-    conditions: readonly { key: Uint8Array; revision: number }[] = [],
+    onlyIfMissing = false,
   ): Promise<Reply[] | null> {
     const words = commands.map((command) => withKey(command, key));
+    if (
+      words.some((all) =>
+        isLongCommand(all.map((it) => (it instanceof Uint8Array ? it.length : 0))),
+      )
+    ) {
+      const sent = words.map((all) => ({ database: this.#to.db, words: all.map(bytesOfWord) }));
+      const replies = await this.#long
+        .send(sent, false, onlyIfMissing ? key : null)
+        .catch(throwFailure);
+      const error = replies?.find(({ kind }) => kind === '-');
+      return error
+        ? throwFailure(new RequestError('COMMAND_FAILED', textOf(error)!))
+        : replies && [];
+    }
+    const conditions = onlyIfMissing ? [{ key, revision: 0 }] : [];
     const replies = await this.#client
       .callAll(words, { db: this.#to.db, conditions })
       .catch((error) => (error instanceof ResultLostError ? [] : throwFailure(error)));
@@ -364,7 +406,7 @@ export class TooLarge extends TransferFailure {
 }
 
 export function throwFailure(error: unknown): never {
-  if (!(error instanceof ApexError)) throw error;
+  if (!isFailedRequest(error)) throw error;
   const { code, detail } = error;
   const refusal = (cause: string): string => `the cluster refused a write: ${cause}`;
   const reply = readRefusal(detail);

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../runtime/testing/cluster.ts';
 import { historyOf } from '../history.ts';
-import { Target } from '../restore/target.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { holesOf, periodsOf, planAt, planLatest } from '../timeline.ts';
 import { verifyArchive } from '../verify.ts';
@@ -12,8 +11,8 @@ const faultsIn = async (place: MemoryPlace) =>
   verifyArchive(await archiveIn(place), new Transcript());
 
 /** A time by the node's clock, after all earlier writes and before all later ones. */
-async function momentOf({ client }: LoneNode): Promise<number> {
-  const now = async () => (await new Target(client).status(0)).time;
+async function momentOf(node: LoneNode): Promise<number> {
+  const now = async () => (await node.asTarget().status(0)).time;
   const moment = await now();
   await until(async () => (await now()) > moment);
   return moment;

@@ -17,7 +17,7 @@ export interface ListedWord {
   readonly kind: 'key' | 'value';
   /** The length of the whole word. */
   readonly bytes: number;
-  /** The word, or the start of a long key. Null: it is a value that was not asked for. */
+  /** The word, or the start of a long key. Null: it is a value that was not asked for, or that came in pieces. */
   readonly shown: Uint8Array | null;
 }
 
@@ -37,7 +37,8 @@ export function listRequest(
   request: EntryRequest,
   showsValues: boolean,
 ): ListedRequest {
-  const listWord = ({ isKey, bytes }: Word): ListedWord => {
+  const listWord = ({ isKey, bytes, stagedBytes }: Word): ListedWord => {
+    if (stagedBytes !== undefined) return { kind: 'value', bytes: stagedBytes, shown: null };
     const start = isKey ? bytes.subarray(0, OVERVIEW.keyBytes) : null;
     return {
       kind: isKey ? 'key' : 'value',

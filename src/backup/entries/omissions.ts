@@ -6,8 +6,8 @@
  * 2. A placeholder takes one revision, as a successful write does. Otherwise all later revisions
  *    would shift, and with them the tokens of leases and the conditions of WATCH.
  * 3. A placeholder keeps the request's session and sequence, so a retry is left out too.
- * 4. Sessions, settings and the clock are skipped only by their request's number. They change no
- *    key, and all later writes may depend on them.
+ * 4. Sessions, settings, the clock and the pieces of long words are skipped only by their request's
+ *    number. They change no key, and later writes may depend on them.
  * 5. A name that can have no effect is an error. Both flags may name the same entry, because
  *    REPLAY_FAILED advises a stop at an entry that fails although it is skipped.
  */
@@ -104,8 +104,10 @@ export class Omissions {
     const { group, index, count } = readEntryHeader(entry, 0, entry.length)!;
     const names = this.#skips.filter((it) => it.group === group && it.index === index);
     if (names.length === 0) return [];
-    const skipped = [...requestsOf(entry)].filter((it) => names.some((name) => isNamed(it, name)));
-    const unused = names.find((name) => !skipped.some((it) => isNamed(it, name)));
+    const skipped = [...requestsOf(entry)].filter((it) =>
+      names.some((name) => isNamed(entry, it, name)),
+    );
+    const unused = names.find((name) => !skipped.some((it) => isNamed(entry, it, name)));
     if (unused?.request === null) {
       const advice = count > 0 ? 'Name one of its requests, or use' : 'Use';
       const cause = `it holds no client's write (${describeEntry(entry)})`;
@@ -143,8 +145,13 @@ export const changesAccess = (entry: Uint8Array, request: EntryRequest): boolean
     ACCESS_COMMANDS.has(name.toLowerCase().replace(' ', '|')),
   );
 
-const isNamed = (request: EntryRequest, name: EntryName): boolean =>
-  name.request === null ? isWrite(request) : name.request === request.ordinal + 1;
+const isPiece = (entry: Uint8Array, request: EntryRequest): boolean =>
+  commandsOf(entry, request, 0).some(({ name }) => name === 'PIECES ADD');
+
+const isNamed = (entry: Uint8Array, request: EntryRequest, name: EntryName): boolean =>
+  name.request === null
+    ? isWrite(request) && !isPiece(entry, request)
+    : name.request === request.ordinal + 1;
 
 export const refusal = (name: EntryName, cause: string): BackupError =>
   new BackupError('BAD_FLAG', `${entryNameText(name)} cannot be left out: ${cause}`);

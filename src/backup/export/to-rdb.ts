@@ -4,7 +4,9 @@ import { parseDouble } from '../../base/double.ts';
 import { dataTypeNamed } from '../../core/apply/data-types.ts';
 import { DATA_TYPES, HOLDINGS } from '../../core/apply/features.ts';
 import type { Job } from '../../core/budget/job.ts';
+import { lengthOfBlocks, readBlocks } from '../../core/commands/cells/blocks.ts';
 import { type Collection, spanOf } from '../../core/commands/collection.ts';
+import { LONG_STRING } from '../../core/commands/value-types.ts';
 import type { DataType } from '../../core/features/data-type.ts';
 import { hasRedis8State, storedValueOf } from '../../core/features/dump/public.ts';
 import type { SourcePart } from '../../core/features/gap.ts';
@@ -61,7 +63,9 @@ export class RdbFormat implements ExportFormat {
   }
 
   *key(item: ExportedKey, added: Addition | null): Job {
-    const { database, key: name, expiresAt: expiresAtMs, value: stored } = item;
+    const { database, key: name, expiresAt: expiresAtMs, value: own } = item;
+    const isLong = own !== null && 'type' in own && own.type === LONG_STRING;
+    const stored = isLong ? readBlocks(own, 0, lengthOfBlocks(own)) : own;
     if (stored === null) {
       yield* this.#file.key({ database, name, expiresAtMs }, valueWith(added!, null));
       this.exported++;

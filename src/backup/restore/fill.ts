@@ -151,7 +151,7 @@ export class Filler {
 
   #newBatcher({ group, head }: Lane): Batcher {
     return new Batcher({
-      send: (payload) => this.#target.send(payload),
+      send: (payload, _, long) => this.#target.send(payload, long),
       batchesAtOnce: BATCHES_AT_ONCE,
       head: () => [head ?? this.#guard(group)],
       ...(head === null ? {} : { joinsWords: true }),

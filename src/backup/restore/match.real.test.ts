@@ -27,7 +27,7 @@ async function start(...lines: Parameters<LoneNode['run']>) {
   const job = {
     plan,
     account: progress.account,
-    target: new Target(node.client),
+    target: node.asTarget(),
     pattern: Buffer.from('*'),
   };
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
@@ -99,7 +99,7 @@ test('a lease and its keys do not come back, and are a gap once they are gone', 
     pattern: Buffer.from('*'),
   };
   const choices = { database: null, overwrites: true, isDryRun: false, move: null };
-  const restore = () => restoreMatching({ ...job, ...choices, target: new Target(node.client) });
+  const restore = () => restoreMatching({ ...job, ...choices, target: node.asTarget() });
   expect(await restore()).toEqual({ ...NONE, equal: 3 });
   await node.run('FLUSHALL');
   expect(await restore()).toEqual({ ...NONE, restored: 1, leased: 2 });
@@ -118,7 +118,7 @@ test('a missing index of ranges is one gap, if it covers a restored key in any g
   };
   await node.run('INDEX REMOVE a:', 'INDEX REMOVE b:');
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-  await restoreMatching({ ...job, ...choices, target: new Target(node.client) });
+  await restoreMatching({ ...job, ...choices, target: node.asTarget() });
   expect(job.account.progress.lines.join()).toContain('lacks the index of a: in database 0');
   expect(job.account.verdict()).toContain('changed: indexes (1).');
 });
@@ -168,7 +168,10 @@ test.each([1, 2000])(
       }
     }
     await node.run('DEL list');
-    expect(await restore({ target: new Raced(node.client) })).toEqual({ ...NONE, conflict: 1 });
+    expect(await restore({ target: new Raced(node.client, node.long) })).toEqual({
+      ...NONE,
+      conflict: 1,
+    });
     expect(await dump(node.client)).toEqual({ '0 list': ['string', '-1', 'first'] });
     await restore({ overwrites: true, allowsJobLoss: true });
     expect(await dump(node.client)).toEqual(before);
@@ -185,7 +188,7 @@ test('one element of a large collection is a conflict', async () => {
     pattern: Buffer.from('*'),
   };
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-  const target = new Target(node.client);
+  const target = node.asTarget();
   const restore = () => restoreMatching({ ...job, ...choices, target, allowsJobLoss: true });
   expect(await restore()).toEqual({ ...NONE, equal: 3 });
   await node.run('HSET hash 2000 other', 'ZINCRBY zset 0.5 2001');
@@ -220,7 +223,7 @@ test.each([1, 3])(
     );
     const job = { plan: await node.backUp(), account: new Transcript().account };
     const choices = { database: null, overwrites: true, isDryRun: false, move: null };
-    const target = new Target(node.client);
+    const target = node.asTarget();
     const restore = (pattern: string) =>
       restoreMatching({ ...job, ...choices, target, pattern: Buffer.from(pattern) });
     await node.run('HSET bull:q:1 data new', 'LPUSH bull:q:wait 1', 'SET user:7 new');
@@ -239,7 +242,7 @@ test('--overwrite spares a queue that a producer creates during the restore', as
     }
   }
   await node.run('FLUSHALL', 'RPUSH text new');
-  const report = await restore({ target: new Raced(node.client), overwrites: true });
+  const report = await restore({ target: new Raced(node.client, node.long), overwrites: true });
   expect(report).toEqual({ ...NONE, conflict: 2 });
   for (const key of ['jobs', 'text']) expect(await node.run(`LRANGE ${key} 0 -1`)).toEqual(['new']);
 });
@@ -255,7 +258,7 @@ test.each([1, 3])(
         `ZADD {q}set${at} 1 a`,
         `XADD {q}log${at} * a b`,
       );
-    const job = { plan: await node.backUp(), account, target: new Target(node.client) };
+    const job = { plan: await node.backUp(), account, target: node.asTarget() };
     const choices = { database: null, overwrites: false, isDryRun: false, move: null };
     await node.run('FLUSHALL');
     const [written, order] = [new WrittenKeys(), [] as string[]];

@@ -1,6 +1,7 @@
 /** Restores the keys that match a pattern into a cluster that serves. It deletes none of Redis' keys. */
 
 import { concatBytes } from '../../base/bytes.ts';
+import { EXIT } from '../../base/exit.ts';
 import { Glob } from '../../base/glob.ts';
 import { escapePattern } from '../../core/access/rights.ts';
 import { HOLDINGS } from '../../core/apply/features.ts';
@@ -14,7 +15,7 @@ import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
-import { QUEUE_TYPES } from '../../transfer/parts.ts';
+import { type Part, QUEUE_TYPES, whyTooLarge } from '../../transfer/parts.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
 import { askingBy, converse, voiceOf, waitingOn } from '../../transfer/talk.ts';
 import { TooLarge } from '../../transfer/writer.ts';
@@ -36,7 +37,7 @@ import {
   WORDS,
 } from './etcd-match.ts';
 import { commandsOf } from './fill.ts';
-import { digestOfItem, partsOf } from './parts.ts';
+import { digestOfItem, heldBytesOf, partsOf } from './parts.ts';
 import { ChangedQueues, isQueue, mayHoldJobs, typeOf } from './queues.ts';
 import { settled } from './settling.ts';
 import { type Job, type Target, Window } from './target.ts';
@@ -134,7 +135,7 @@ async function checkAll(job: MatchJob, only: Matches | null): Promise<Set<GroupP
       if (isQueue(stored)) withQueues.add(group);
       const item = move === null ? stored : moved(stored, move);
       if (!mayHoldJobs(item) || isTooLong(item.key) || holdsLargePair(item)) continue;
-      await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
+      await window.add(Math.max(KEY_WEIGHT, heldBytesOf(item)), async () => {
         const differs = !item.isLeased && (await restoreItem(looking, item)) === 'conflict';
         changed.note(item, stored.database, differs);
         account.progress.show(`looking for queues with new jobs: ${++seen} keys read`, 0, 0);
@@ -194,7 +195,7 @@ async function restoreKeys(
   for (const stored of total === 0 ? [] : items()) {
     if (!isDue(stored)) continue;
     const item = job.move === null ? stored : moved(stored, job.move);
-    await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
+    await window.add(Math.max(KEY_WEIGHT, heldBytesOf(item)), async () => {
       const verdict = await restoreItem(job, item);
       const isChange = verdict === 'restored' || verdict === 'overwritten';
       report[verdict]++;
@@ -296,7 +297,7 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   try {
     if (!isDryRun && !(await write(target, item, replaces))) return 'conflict';
   } catch (error) {
-    // A search index may need more work for one key than a request may do, unlike its build.
+    // A value may exceed a limit. Also, a search index may need more work for one key than a request may do.
     if (!(error instanceof TooLarge)) throw error;
     job.account.miss({ part: 'keys', text: `${nameOf(item)}: ${error.message}` });
     return 'tooLong';
@@ -308,7 +309,7 @@ const nameOf = ({ key, database }: Item): string =>
   `the key ${printable(key)} in database ${database}`;
 
 const holdsLargePair = (item: Item): boolean =>
-  item.bytes > PAIR_BYTES_MAX && commandsOf(item).some(hasLargePair);
+  item.bytes > PAIR_BYTES_MAX && typeOf(item) !== 'string' && commandsOf(item).some(hasLargePair);
 
 /** `queue`: the cluster's key differs too, and its type can hold jobs. */
 type Found = 'missing' | 'equal' | 'other' | 'queue';
@@ -336,7 +337,17 @@ async function compare(target: Target, item: Item): Promise<Found> {
 async function write(target: Target, item: Item, replaces: boolean): Promise<boolean> {
   const { database: db, key, value, expiresAt } = item;
   const upload = target.upload({ db, key, onlyIfMissing: !replaces });
-  if (value instanceof Uint8Array) await upload.add({ type: 'string', value });
-  else for (const part of partsOf(value)) await upload.add(part);
+  // No setting can refuse a value of up to 1 MiB.
+  const limits = heldBytesOf(item) > 1024 * 1024 ? await target.limits : null;
+  const parts: Iterable<Part> =
+    value instanceof Uint8Array ? [{ type: 'string', value }] : partsOf(value);
+  for (const part of parts) {
+    const reason = limits && whyTooLarge(key, part, limits);
+    if (reason !== null) {
+      await upload.abandon();
+      throw new TooLarge(EXIT.ERROR, reason);
+    }
+    await upload.add(part);
+  }
   return await upload.finish(expiresAt === null ? {} : { expiresAtMs: expiresAt });
 }

@@ -4,6 +4,7 @@ import { attempt } from '../../base/attempt.ts';
 import { formatDouble } from '../../base/double.ts';
 import { I64_MAX } from '../../base/text.ts';
 import { dataTypeNamed } from '../../core/apply/data-types.ts';
+import { lengthOfBlocks } from '../../core/commands/cells/blocks.ts';
 import { type Cells, type Collection, TYPE, viewOf } from '../../core/commands/collection.ts';
 import {
   addedOf,
@@ -28,6 +29,7 @@ import type {
   StreamGroup,
   StreamPart,
 } from '../../transfer/parts.ts';
+import { partsOfBlocks } from '../../transfer/string-ranges.ts';
 import type { Item } from '../contents.ts';
 
 const PAGE_CELLS = 500;
@@ -73,7 +75,8 @@ export function* partsOf(
   collection: Collection,
   now = Number.NEGATIVE_INFINITY,
   skipsLost = false,
-): Generator<Exclude<Part, { type: 'string' }>> {
+): Generator<Part> {
+  if (collection.type.code === TYPE.LONG_STRING) return yield* partsOfBlocks(collection);
   if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection, skipsLost);
   const added = dataTypeNamed(collection.type.name);
   if (added?.form === 'whole')
@@ -87,6 +90,12 @@ export function* partsOf(
   for (const page of pagesOf(collection.cells, read, skipsLost))
     yield { type, elements: page.flat() };
 }
+
+/** What a copy of the key holds in memory. A sparse string counts its zeros too. */
+export const heldBytesOf = ({ value, bytes }: Item): number =>
+  value instanceof Uint8Array || value.type.code !== TYPE.LONG_STRING
+    ? bytes
+    : lengthOfBlocks(value);
 
 /** The digest that a cluster's copy of the key has at `now`. */
 export function digestOfItem({ value, expiresAt }: Item, now: number): Digest {

@@ -6,7 +6,6 @@ import { defaultQuotaBytes } from '../../core/default-quota.ts';
 import { groupCountFor } from '../../core/router/ring.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
-import { Target } from './target.ts';
 
 const MIB = 1024 * 1024;
 
@@ -36,7 +35,7 @@ describe.each([1, 2])('groups: %d', (groups) => {
     const changeSettings = (change: object) => configure(target, change);
     await target.restore(await source.backUp(), { account: progress.account, changeSettings });
     expect(await target.run('STRLEN key')).toBe(await source.run('STRLEN key'));
-    const { quota } = await new Target(target.client).status(0);
+    const { quota } = await target.asTarget().status(0);
     return { quota, notes: progress.lines.filter((line) => line.includes('quota')) };
   }
 

@@ -3,7 +3,6 @@ import { DOCUMENT_MAX } from '../../core/features/search/index/collector.ts';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { restoreMatching } from './match.ts';
-import { Target } from './target.ts';
 
 const LINES = [
   'FT.CREATE books PREFIX 1 book: SCHEMA t TAG',
@@ -65,7 +64,7 @@ test.each([1, 3])(
     );
     const plan = await node.backUp();
     async function restore(pattern: string) {
-      const [progress, target] = [new Transcript(), new Target(node.client)];
+      const [progress, target] = [new Transcript(), node.asTarget()];
       const choices = { database: null, overwrites: false, isDryRun: false, move: null };
       await restoreMatching({
         plan,
@@ -105,7 +104,7 @@ test('a restore and an undo bring back synonyms, but add none to another index o
   expect(await empty.run('FT.SYNDUMP books')).toEqual(dump);
   async function undoAfter(...lines: string[]): Promise<unknown> {
     await node.run('FLUSHALL', ...lines);
-    const [progress, target] = [new Transcript(), new Target(node.client)];
+    const [progress, target] = [new Transcript(), node.asTarget()];
     const choices = { database: null, overwrites: false, isDryRun: false, move: null };
     await restoreMatching({
       plan,
@@ -125,7 +124,7 @@ test('an undo brings back an index with SKIPINITIALSCAN, and can be repeated', a
   const [node, { account }] = [await LoneNode.boot(), new Transcript()];
   await node.run('FT.CREATE i PREFIX 1 skipinitialscan SKIPINITIALSCAN SCHEMA t TEXT');
   await node.run('HSET skipinitialscan:1 t red', 'HSET other t red');
-  const job = { plan: await node.backUp(), account, target: new Target(node.client) };
+  const job = { plan: await node.backUp(), account, target: node.asTarget() };
   const choices = { database: null, overwrites: false, isDryRun: false, move: null };
   await node.run('FLUSHALL');
   for (const _ of [1, 2]) await restoreMatching({ ...job, ...choices, pattern: Buffer.from('*') });
@@ -144,7 +143,7 @@ test('a restore and the undo of a flush take an oversized document, which an exi
   async function undoAfter(line: string): Promise<string> {
     await source.run(line);
     const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-    const job = { plan, account: new Transcript().account, target: new Target(source.client) };
+    const job = { plan, account: new Transcript().account, target: source.asTarget() };
     await restoreMatching({ ...job, pattern: Buffer.from('*'), ...choices });
     return job.account.progress.lines.join();
   }

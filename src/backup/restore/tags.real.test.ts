@@ -4,7 +4,6 @@ import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { historyOf } from '../history.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { restoreMatching } from './match.ts';
-import { Target } from './target.ts';
 
 const named = { ...USUAL_NAMED, tagPatterns: 'q:*:' };
 
@@ -35,7 +34,7 @@ test("backups find a key by their cluster's tag patterns, and restores by the ta
   const job = {
     plan,
     account: progress.account,
-    target: new Target(target.client),
+    target: target.asTarget(),
     pattern: Buffer.from('*'),
   };
   await restoreMatching({ ...job, ...choices });

@@ -10,8 +10,10 @@ import { RespReader, type RespReply, textOf } from '../../core/protocol/resp/cli
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Account } from '../../transfer/account.ts';
-import { refusalIn } from '../../transfer/batcher.ts';
+import { type LongCommands, refusalIn } from '../../transfer/batcher.ts';
 import type { Commands } from '../../transfer/connection.ts';
+import type { Limits } from '../../transfer/limits.ts';
+import { isFailedRequest, type LongRequests } from '../../transfer/long-requests.ts';
 import { KeyReader } from '../../transfer/reader.ts';
 import type { Room } from '../../transfer/safety/room.ts';
 import { type Destination, Upload } from '../../transfer/writer.ts';
@@ -56,15 +58,23 @@ export function ringIn({ groups, named }: GroupStatus): Ring {
 
 export class Target {
   #client: ApexClient;
+  #long: LongRequests;
+  #limits: Promise<Limits> | null = null;
 
-  constructor(client: ApexClient) {
+  constructor(client: ApexClient, long: LongRequests) {
     this.#client = client;
+    this.#long = long;
   }
 
   /** Goes on with another client, and closes the earlier one. */
-  async replaceClient(client: ApexClient): Promise<void> {
+  async replaceClient(client: ApexClient, long: LongRequests): Promise<void> {
     await this.#client.close();
-    this.#client = client;
+    [this.#client, this.#long] = [client, long];
+  }
+
+  get limits(): Promise<Limits> {
+    this.#limits ??= this.#long.limits();
+    return this.#limits;
   }
 
   close(): Promise<void> {
@@ -107,7 +117,7 @@ export class Target {
 
   /** Its methods throw TransferFailure or AccessError. */
   upload(to: Destination): Upload {
-    return new Upload(this.#client, to);
+    return new Upload(this.#client, this.#long, to);
   }
 
   /** One transaction, with errors as replies. */
@@ -124,10 +134,10 @@ export class Target {
   }
 
   /** The same for a batch. */
-  async send(payload: Uint8Array): Promise<void> {
+  async send(payload: Uint8Array, long: LongCommands): Promise<void> {
     const refusal = refusalIn(
       payload,
-      await this.#client.callEncoded(payload).catch(asBackupError),
+      await this.#long.call(this.#client, payload, long).catch(asBackupError),
     );
     if (refusal !== null) throw failureOf(refusal.command.text(0), refusal.text);
   }
@@ -142,7 +152,7 @@ export class Target {
   /** Ask it for one key at a time, because it sends its commands as one transaction. */
   reader(database: number): KeyReader {
     const tells = { remaining: false, exact: true };
-    return new KeyReader(this.server(database), { tells, note() {} });
+    return new KeyReader(this.server(database), { tells, note() {}, isForComparison: true });
   }
 
   /** It sends each list of commands as one transaction, and returns the replies of Redis' protocol. */
@@ -171,7 +181,7 @@ function failureOf(command: string, text: string): BackupError {
 }
 
 function asBackupError(error: unknown): never {
-  if (!(error instanceof ApexError)) throw error;
+  if (!isFailedRequest(error)) throw error;
   if (readRefusal(error.detail).code === 'UNKNOWN_COMMAND') {
     throw new BackupError('WRONG_VERSION', 'the nodes run a version that cannot restore');
   }

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { until } from '../../runtime/testing/cluster.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { planAt } from '../timeline.ts';
-import { Target } from './target.ts';
 import { usersToSet, wouldOpen } from './users.ts';
 
 const DEFAULTS = {
@@ -35,7 +34,7 @@ test('a restore to an earlier moment brings back no removed user and no old pass
   await source.run(...names.map((name) => `ACL SETUSER ${name} on nopass ~* +@read`), 'SET a 1');
   const { time } = await source.backUp(place, 'early.apexkv');
   const early = await source.run('ACL LIST');
-  await until(async () => (await new Target(source.client).status(0)).time > time);
+  await until(async () => (await source.asTarget().status(0)).time > time);
   await source.run('ACL DELUSER ann', 'ACL SETUSER bob >new', 'ACL SETUSER eve', 'FLUSHALL');
   await source.backUp(place, 'late.apexkv');
   const restore = async (node: LoneNode, takesOldUsers = false) => {

@@ -207,7 +207,7 @@ test('a restore to an earlier moment also takes the later revocations', async ()
   await target.run(own!);
   await source.run(early!);
   const { time } = await source.backUp(place, 'early.apexkv');
-  await until(async () => (await new Target(source.client).status(0)).time > time);
+  await until(async () => (await source.asTarget().status(0)).time > time);
   await source.run(late!);
   await source.backUp(place, 'late.apexkv');
   await target.restore(planAt(await archiveIn(place), time, null));
@@ -239,12 +239,12 @@ test('an interrupted restore keeps clients out, and can be repeated', async () =
   await source.run(...EVERY_TYPE);
   const plan = await source.backUp();
   class Interrupted extends Target {
-    override async send(payload: Uint8Array) {
-      await super.send(payload);
+    override async send(...batch: Parameters<Target['send']>) {
+      await super.send(...batch);
       throw new Error('killed');
     }
   }
-  const interrupted = target.restore(plan, { target: new Interrupted(target.client) });
+  const interrupted = target.restore(plan, { target: new Interrupted(target.client, target.long) });
   await expect(interrupted).rejects.toThrow('killed');
   await expect(target.client.get('text')).rejects.toEqual(code('RESTORING'));
   await expect(target.run('SET text other')).rejects.toEqual(code('RESTORING'));

@@ -23,7 +23,7 @@ import { expiryOf, opener } from '../contents.ts';
 import { fitsRequest, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { commandsOf } from '../restore/fill.ts';
-import { editsOf, type Image, imageOf } from './edits.ts';
+import { asRewritten, editsOf, type Image, imageOf } from './edits.ts';
 
 const keyOf = ({ bytes, keyAt, keyBytes }: RecordView): Uint8Array =>
   bytes.subarray(keyAt, keyAt + keyBytes);
@@ -155,7 +155,7 @@ export class MirroredKeys {
       const value = this.#open(record);
       const image = imageOf(value);
       if (image !== null) this.#images.set(latin1(key), image);
-      if (value.bytes <= PAIR_BYTES_MAX) return;
+      if (value.bytes <= PAIR_BYTES_MAX || value.type.name === 'string') return;
     }
     this.#images.delete(latin1(key));
     for (const _ of this.#to(key, this.#commandsOf(key, record, true)));
@@ -233,8 +233,9 @@ export class MirroredKeys {
       yield* edits;
       yield expiresAt === null ? ['PERSIST', key] : ['PEXPIREAT', key, expiresAt];
     } else {
-      if (!isNew) yield ['DEL', key];
-      yield* commandsOf({ key, value, expiresAt });
+      const whole = isNew ? value : asRewritten(value);
+      if (!isNew && !(whole instanceof Uint8Array)) yield ['DEL', key];
+      yield* commandsOf({ key, value: whole, expiresAt });
     }
   }
 

@@ -32,7 +32,7 @@ import type {
 } from '../../core/switch-over/marks.ts';
 import { CATALOG, CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Account } from '../../transfer/account.ts';
-import { argumentsOf, BATCH_WORK_MAX } from '../../transfer/batcher.ts';
+import { argumentsOf, BATCH_WORK_MAX, isLongCommand } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { carriersIn } from '../../transfer/holdings.ts';
@@ -323,7 +323,9 @@ export class Mirror {
     let [commands, bytes] = [0, 0];
     for (const [group, database, words] of round) {
       const args = argumentsOf(words);
-      const size = args.source.length + 4 * args.count;
+      // A unit has room for one long command beside the others, because its long words are sent ahead.
+      const isLong = isLongCommand(args.bytes, args.count);
+      const size = isLong ? UNIT_BYTES / 2 + 1 : args.source.length + 4 * args.count;
       if (commands === UNIT_COMMANDS || (commands > 0 && bytes + size > UNIT_BYTES)) {
         sink.beginUnit(partial);
         sink.endUnit(false);

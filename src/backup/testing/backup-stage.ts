@@ -13,6 +13,7 @@ import { HOST } from '../../runtime/testing/ports.ts';
 import { Stage } from '../../runtime/testing/stage.ts';
 import { Progress } from '../../terminal/progress.ts';
 import { Account } from '../../transfer/account.ts';
+import { LongRequests } from '../../transfer/long-requests.ts';
 import type { Archive } from '../archive.ts';
 import { Archiver, type FollowOptions } from '../archiving/archiver.ts';
 import { BackupError } from '../failure.ts';
@@ -159,6 +160,15 @@ export class LoneNode extends Stage {
     }
   }
 
+  get long(): LongRequests {
+    return new LongRequests([this.address()], 60_000, { tls: null, login: null });
+  }
+
+  /** Returns this node as the target of a restore. */
+  asTarget(): Target {
+    return new Target(this.client, this.long);
+  }
+
   get path(): string {
     return join(this.directory, 'apex-1');
   }
@@ -231,7 +241,7 @@ export class LoneNode extends Stage {
     };
     const job = {
       plan,
-      target: new Target(this.client),
+      target: this.asTarget(),
       account: new Transcript().account,
       ...choices,
     };

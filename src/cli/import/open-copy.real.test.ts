@@ -1,7 +1,6 @@
 /** Open targets in the states that test/system/secured does not reach. Our own node plays etcd. */
 import { expect, test } from 'vitest';
 import { RestoreLogin } from '../../backup/restore/login.ts';
-import { Target } from '../../backup/restore/target.ts';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
 import { allOfEtcd, putEtcd, TIMEOUT_MS } from '../../backup/testing/standby-stage.ts';
 import { EXIT } from '../../base/exit.ts';
@@ -66,7 +65,7 @@ test('a restore refuses an open target if only certificates have protected its k
   ];
   const job = {
     plan: await source.backUp(),
-    target: new Target(node.client),
+    target: node.asTarget(),
     account,
     isDryRun: false,
   };

@@ -1,4 +1,5 @@
 /** `kv tls revoke` against three real nodes. Each runs on another net, if the helper is built. */
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { Target } from '../../backup/restore/target.ts';
 import { addRevocations } from '../../backup/restore/users.ts';
 import { Transcript } from '../../backup/testing/backup-stage.ts';
 import { nodeId } from '../../base/units.ts';
+import { ANONYMOUS } from '../../client/access.ts';
 import { PREFACE } from '../../core/protocol/http/frames.ts';
 import { REVOKED_FILE } from '../../runtime/members/revocation-host.ts';
 import { peerGreeting } from '../../runtime/peers/greeting.ts';
@@ -24,6 +26,7 @@ import {
 import { freePort, HOST } from '../../runtime/testing/ports.ts';
 import { Caller, type Opened, TLS_NETS } from '../../runtime/testing/tls.ts';
 import { keyDigestOf } from '../../runtime/tls/identity.ts';
+import { LongRequests } from '../../transfer/long-requests.ts';
 import { runCaptured } from '../testing/captured.ts';
 import * as tls from '../tls.ts';
 
@@ -128,7 +131,10 @@ test('a restore does not revoke a certificate that a node uses, and says so', as
   onTestFinished(() => client.close());
   const progress = new Transcript();
   const revocation = { digest: digestOf(certificateOf(1)), label: 'node/1' };
-  await addRevocations({ target: new Target(client), account: progress.account }, [revocation]);
+  const long = new LongRequests([{ host: HOST, port: ports[0]! }], 60_000, ANONYMOUS);
+  await addRevocations({ target: new Target(client, long), account: progress.account }, [
+    revocation,
+  ]);
   expect(progress.lines).toEqual([expect.stringMatching(/is not revoked: .*in use at node 1/)]);
 });
 

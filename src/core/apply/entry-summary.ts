@@ -9,9 +9,10 @@
  * 3. The words of a command that may hold a password's hash never leave this file.
  */
 
-import { getU32 } from '../../base/bytes.ts';
+import { getU32, getU32BE } from '../../base/bytes.ts';
 import { ABSENT, type CommandView, newCommandView, readCommand } from '../command.ts';
-import { ASKS, LIST_HEAD_BYTES } from '../commands/payload.ts';
+import { ASKS, CONDITION_KIND, LIST_HEAD_BYTES } from '../commands/payload.ts';
+import { IS_STRING, STAGED_WORD, UPLOAD } from '../commands/pieces.ts';
 import { COMMAND, hasFlag, someKey } from '../commands/row.ts';
 import { ListReader } from '../engine/transactions/payload-reader.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, readEntryHeader } from '../entry.ts';
@@ -38,6 +39,8 @@ export interface Word {
   /** Whatever is not a key counts as a value: also fields, options and scripts. */
   readonly isKey: boolean;
   readonly bytes: Uint8Array;
+  /** The length of a word that earlier entries have brought in pieces. `bytes` is then its stand-in. */
+  readonly stagedBytes?: number;
 }
 
 export interface CommandSummary {
@@ -117,7 +120,13 @@ function* listedCommands(payload: Uint8Array, wordsMax: number): Generator<Comma
   const { args } = reader;
   if (payload.length < LIST_HEAD_BYTES) return;
   reader.begin(payload, 0, payload.length);
-  for (let left = reader.conditions; left > 0; left--) if (!reader.nextCondition()) return;
+  let staged = payload.subarray(0, 0);
+  for (let left = reader.conditions; left > 0; left--) {
+    if (!reader.nextCondition()) return;
+    const { kind, keyAt, keyBytes } = reader;
+    if (kind === CONDITION_KIND.STAGED)
+      staged = payload.subarray(keyAt + UPLOAD.BYTES, keyAt + keyBytes);
+  }
   for (let left = reader.commands; left > 0 && reader.nextCommand(ASKS.ANY); left--) {
     const row = storeCommand(args);
     const names = row?.name.toUpperCase().split('|') ?? ['(unknown)'];
@@ -127,6 +136,12 @@ function* listedCommands(payload: Uint8Array, wordsMax: number): Generator<Comma
     const words = Array.from({ length: isSecret ? 0 : Math.min(wordCount, wordsMax) }, (_, at) =>
       value(args.view(names.length + at)),
     );
+    for (; staged.length >= STAGED_WORD.BYTES; staged = staged.subarray(STAGED_WORD.BYTES)) {
+      if (getU32BE(staged, STAGED_WORD.COMMAND) !== reader.commands - left) break;
+      const at = getU32BE(staged, STAGED_WORD.WORD) - names.length;
+      const stagedBytes = getU32BE(staged, STAGED_WORD.LENGTH) % IS_STRING;
+      if (at in words) words[at] = { ...words[at]!, stagedBytes };
+    }
     const markKey = (_: unknown, word: number): boolean => {
       const at = word - names.length;
       if (at >= 0 && at < words.length) words[at] = key(words[at]!.bytes);

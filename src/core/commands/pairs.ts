@@ -19,11 +19,13 @@ export const LARGE_FIELD = 'ERR a field and its value cannot be longer than 15 M
 export const LARGE_CONSUMER =
   'ERR the names of a consumer and its group cannot be longer than 15 MiB together';
 
+export const exceedsPair = (nameBytes: number, valueBytes: number): boolean =>
+  nameBytes + valueBytes > PAIR_BYTES_MAX && valueBytes <= VALUE_BYTES_MAX;
+
 /** Whether a pair among the words [from, to) is too large. A restore or a standby may copy an older one. */
 export function refusesPair(args: Arguments, keys: KeySpace, from: number, to = from + 2): boolean {
   for (let word = from; word < to; word += 2) {
-    const bytes = args.bytes[word + 1]!;
-    if (args.bytes[word]! + bytes <= PAIR_BYTES_MAX || bytes > VALUE_BYTES_MAX) continue;
+    if (!exceedsPair(args.bytes[word]!, args.bytes[word + 1]!)) continue;
     return keys.level >= SINCE.pairLimit && !keys.isFollowing && !isBeingRestored(keys);
   }
   return false;

@@ -32,7 +32,7 @@ interface Described {
   readonly moduleName?: string;
 }
 
-/** A type whose values have at most 8 MiB. A standby gets the whole value after each change. */
+/** A type whose values fit into one word of a command. A standby gets the whole value after each change. */
 export interface WholeType extends Described {
   readonly form: 'whole';
   /** Returns the bytes of a stored value. */

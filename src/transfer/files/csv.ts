@@ -6,7 +6,7 @@ import { CsvError, parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
 import { stringify } from 'csv-stringify/sync';
 import { attempt } from '../../base/attempt.ts';
-import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { wordsOfPart } from '../parts.ts';
 import { guarded, UNSAFE_CHARACTER, unguarded } from './cells.ts';
 import { partInCell } from './json-reader.ts';
 import {
@@ -19,10 +19,12 @@ import {
   expiryIn,
   FileFault,
   type KeyRecord,
+  LINE_LENGTH_MAX,
   type Note,
   plainName,
   type ReadRecord,
   type RecordPages,
+  rangeIn,
   shown,
   timeText,
 } from './records.ts';
@@ -31,6 +33,8 @@ import { countLineEnds, LINE_END, type TextFile } from './text-file.ts';
 const HEADER = ['db', 'key', 'value', 'expires_at', 'base64'];
 const COLUMNS = [...HEADER.map(plainName), 'type', ...EXPIRY_NAMES];
 const DELIMITERS = [',', ';', '\t', '|'];
+/** In a row with a part of a long string, the column base64 ends with its offset, the string's length, and how the key goes on. */
+const RANGE = /(\d+)\/(\d+)(?: (more|gone))?$/;
 const TITLE_LINES_MAX = 100;
 /** Excel cuts a longer cell. */
 const CELL_LENGTH_MAX = 32_767;
@@ -52,7 +56,7 @@ export class CsvWriter {
     return this.#lines(records.map((record) => this.#row(record)));
   }
 
-  #row({ db, key, part, expiresAt }: KeyRecord): string[] {
+  #row({ db, key, part, expiresAt, end }: KeyRecord): string[] {
     const encoded: string[] = [];
     const cell = (name: string, bytes: Uint8Array): string => {
       const text = isUtf8(bytes) ? bufferOf(bytes).toString() : null;
@@ -60,7 +64,7 @@ export class CsvWriter {
       encoded.push(name);
       return guarded(bufferOf(bytes).toString('base64'));
     };
-    const { value } = part as { value: Uint8Array };
+    const value = wordsOfPart(part)[0]!;
     const cells = [cell('key', key), value.length === 0 ? '' : cell('value', value)];
     if (cells.some(({ length }) => length > CELL_LENGTH_MAX)) {
       const name = shown(bufferOf(key).toString());
@@ -69,8 +73,10 @@ export class CsvWriter {
         `some cells, as for ${name}, are too long for Excel, which would cut them`,
       );
     }
+    if ('offset' in part)
+      encoded.push(`${part.offset}/${part.length}`, ...(end === 'last' ? [] : [end]));
     const time = expiresAt === null ? '' : guarded(timeText(expiresAt));
-    return [`${db}`, ...cells, time, encoded.join(' ')];
+    return [`${db}`, ...cells, time, encoded.length === 0 ? '' : guarded(encoded.join(' '))];
   }
 
   /** A spreadsheet may split at several delimiters at once. */
@@ -101,7 +107,7 @@ export async function* readCsv(file: TextFile, note: Note): RecordPages {
   const starts: number[] = [];
   const parser = parse({
     ...{ delimiter, trim, record_delimiter: rowEnds, relax_column_count: true },
-    max_record_size: 2 * VALUE_BYTES_MAX,
+    max_record_size: LINE_LENGTH_MAX,
     on_record: (row: string[]) => {
       starts.push(next);
       next += row.reduce((lines, cell) => lines + countLineEnds(cell), 1);
@@ -111,16 +117,27 @@ export async function* readCsv(file: TextFile, note: Note): RecordPages {
   const source = Readable.from(after(header.offset, file.chunks()), { highWaterMark: 1 });
   source.on('error', (error) => parser.destroy(error)).pipe(parser);
   const isName = (cell: string, at: number): boolean => plainName(cell) === (names[at] ?? '');
+  /** The previous record, if the next row must continue its string. */
+  let open = null as ReadRecord | null;
   function* recordsFrom(first: string[]): Generator<ReadRecord> {
     for (let unread: string[] | null = first; unread !== null; unread = parser.read()) {
       const [row, line] = [unread, starts.shift()!];
       if (line === header.line || row.every((cell) => cell.trim() === '')) continue;
       if (row.every(isName)) note('header', `line ${line} repeats the header, and is ignored`);
-      else yield atLine(line, () => recordOf(row, header, line, note));
+      else {
+        const record = atLine(line, () => recordOf(row, header, { line, open }, note));
+        open = record.end === 'more' ? record : null;
+        yield record;
+      }
     }
   }
   try {
     for await (const row of parser as AsyncIterable<string[]>) yield recordsFrom(row);
+    if (open !== null)
+      throw new FileFault(
+        'the rest of a long string is missing, so the file is cut off',
+        open.line,
+      );
   } catch (error) {
     throw error instanceof CsvError ? faultOf(error, header, next) : error;
   } finally {
@@ -174,7 +191,12 @@ function checkHeader({ cells, names, line }: Header): void {
   if (at >= 0) throw new FileFault(`the header has the column ${shown(cells[at]!)} twice`, line);
 }
 
-function recordOf(row: readonly string[], header: Header, line: number, note: Note): ReadRecord {
+function recordOf(
+  row: readonly string[],
+  header: Header,
+  { line, open }: { line: number; open: ReadRecord | null },
+  note: Note,
+): ReadRecord {
   const { names, delimiter } = header;
   const width = names.findLastIndex((name) => name !== '') + 1;
   const isShort = row.length <= Math.max(names.indexOf('key'), names.indexOf('value'));
@@ -190,7 +212,9 @@ function recordOf(row: readonly string[], header: Header, line: number, note: No
     if (name !== '') note(name, `the column ${shown(header.cells[at]!)} is ignored`);
   }
   const cell = (name: string): string => row[names.indexOf(name)] ?? '';
-  const encoded = cell('base64').toLowerCase().match(/\S+/g) ?? [];
+  const form = unguarded(cell('base64')).toLowerCase();
+  const range = RANGE.exec(form);
+  const encoded = form.slice(0, range?.index).match(/\S+/g) ?? [];
   if (!encoded.every((name) => name === 'key' || name === 'value')) {
     throw new FileFault(`base64 is ${shown(cell('base64'))}, but may only name key and value`);
   }
@@ -206,13 +230,20 @@ function recordOf(row: readonly string[], header: Header, line: number, note: No
     // An export encodes each cell with a CR, so here an editor has converted the line ends.
     return Buffer.from(isExported ? text.replace(/\r\n?/g, '\n') : text);
   };
+  const [db, key, value] = [databaseIn(cell('db')), bytes('key'), bytes('value')];
+  if (open !== null && (range === null || open.db !== db || !bufferOf(key).equals(open.key)))
+    throw new FileFault(`line ${open.line} has "more", but this one does not continue its key`);
+  const end = (range?.[3] ?? 'last') as KeyRecord['end'];
+  const before = end === 'gone' ? null : (open?.part ?? null);
   return {
     line,
-    db: databaseIn(cell('db')),
-    key: bytes('key'),
-    part: partInCell(cell('type'), bytes('value'), note),
+    db,
+    key,
+    part: range
+      ? rangeIn(range[2]!, range[1]!, value, before)
+      : partInCell(cell('type'), value, note),
     expiresAt: expiryIn((name) => unguarded(cell(name)), note),
-    end: 'last',
+    end,
   };
 }
 
@@ -233,7 +264,7 @@ function checkCells(key: string, value: string, note: Note): void {
 function faultOf(error: CsvError, header: Header, line: number): FileFault {
   const { code, lines } = error as CsvError & { lines?: number };
   if (code === 'CSV_QUOTE_NOT_CLOSED' || code === 'CSV_MAX_RECORD_SIZE') {
-    const cause = code === 'CSV_MAX_RECORD_SIZE' ? ', or the row has over 16 MiB' : '';
+    const cause = code === 'CSV_MAX_RECORD_SIZE' ? ', or the row has over 384 MiB' : '';
     return new FileFault(`a double quote is never closed${cause}`, line);
   }
   const remedy = 'Put the whole cell in double quotes, and write each one inside it twice';

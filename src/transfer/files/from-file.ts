@@ -3,14 +3,17 @@
 import { Glob } from '../../base/glob.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { Declaration } from '../../core/features/search/public.ts';
+import { KEY_BYTES_MAX } from '../../core/types.ts';
 import { countText, sizeText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
+import type { Limits } from '../limits.ts';
 import { listKey } from '../listed-gaps.ts';
 import { hasExpiringFields, type Part, QUEUE_TYPES, whyAltered, whyTooLarge } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
 import type { KeyWriter, Upload, WholeKey } from '../writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';
+import { nameOf } from './leases.ts';
 import { FileFault, type Note, type ReadRecord, type RecordPages } from './records.ts';
 import { Rounds } from './rounds.ts';
 import type { TextFile } from './text-file.ts';
@@ -94,6 +97,7 @@ export interface FileWish {
   /** The database to import into, or null to use each record's own. */
   readonly db: number | null;
   readonly pattern: string;
+  readonly limits: Limits;
 }
 
 export class FileImport {
@@ -122,8 +126,12 @@ export class FileImport {
       for (const record of page) {
         const { line, key, part, end } = record;
         first ??= record;
-        const tooLarge = whyTooLarge(key, part);
-        if (tooLarge !== null) throw new FileFault(`${tooLarge}, which is the limit`, line);
+        const tooLarge = whyTooLarge(key, part, this.#wish.limits);
+        if (tooLarge !== null)
+          throw new FileFault(
+            `${tooLarge}, which is the limit${key.length > KEY_BYTES_MAX ? '' : `, in the key ${nameOf(key)}`}`,
+            line,
+          );
         if (this.#wish.db !== null && record.db !== first.db) {
           const cause = `it is for database ${record.db}, and ${this.#file.unit} ${first.line} for ${first.db}`;
           throw new FileFault(`${cause}. --db needs a file with one database`, line);
@@ -151,7 +159,7 @@ export class FileImport {
       for (const { key, part, expiresAt, end, db } of page) {
         const to = { db: this.#wish.db ?? db, key };
         const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
-        const isWhole = end === 'last' && upload === null;
+        const isWhole = end === 'last' && upload === null && !('offset' in part);
         const isExpired = isPast(expiresAt) || (isWhole && hasNoFieldLeft(part));
         endsAt = earliestEnd(earlierOf(upload === null ? null : endsAt, expiresAt), part);
         if (isExpired && end === 'last') this.expired++;

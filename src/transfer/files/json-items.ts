@@ -1,9 +1,6 @@
 /** Cuts a file of JSON into the texts of its objects. It has one on each line, or all in one array. */
-import { FileFault } from './records.ts';
+import { FileFault, LINE_LENGTH_MAX } from './records.ts';
 import { countLineEnds, LINE_END, type TextFile } from './text-file.ts';
-
-/** An exported line has at most 15 MiB of data, each byte in up to six characters. */
-const ITEM_LENGTH_MAX = 128 * 1024 * 1024;
 
 /** A text, and the line on which it starts. */
 export type Item = readonly [text: string, line: number];
@@ -24,7 +21,7 @@ export async function* itemsIn(file: TextFile): AsyncGenerator<Item[]> {
     texts[0] = rest + texts[0];
     rest = texts.pop()!;
     yield texts.map(itemOf);
-    if (rest.length > ITEM_LENGTH_MAX) throw new FileFault('it has over 128 MiB', line);
+    if (rest.length > LINE_LENGTH_MAX) throw new FileFault('it has over 384 MiB', line);
   }
   if (array.depth > 0)
     throw new FileFault('the array is never closed, so the file is cut off', line);

@@ -29,7 +29,9 @@ import {
   type Note,
   type ReadRecord,
   type RecordPages,
+  rangeIn,
   shown,
+  TEXT_BYTES_MAX,
   timeIn,
 } from './records.ts';
 import { SAVED_WRITES_MARK } from './saved-writes.ts';
@@ -122,8 +124,10 @@ class KeyLines {
     const end = fields.flag('gone') ? 'gone' : fields.flag('more') ? 'more' : 'last';
     const part = end === 'gone' ? NOTHING : this.#partOf(type, fields);
     const expiresAt = expiryIn((name) => fields.text(name), this.#note);
-    if (end === 'more' && (isOneValue(type) || expiresAt !== null)) {
-      throw new FileFault('"more" is only for a collection, and its last line has the expiry');
+    if (end === 'more' && ('value' in part || expiresAt !== null)) {
+      throw new FileFault(
+        '"more" is only for a collection or the parts of a string, and its last line has the expiry',
+      );
     }
     if (end !== 'gone' && open === null && 'elements' in part && part.elements.length === 0) {
       throw new FileFault(`a ${type} cannot be empty. Remove the line`);
@@ -140,8 +144,11 @@ class KeyLines {
     const value = fields.required('value');
     const what = `the value of a ${typeName(type)}`;
     switch (type) {
-      case 'string':
-        return { type, value: stringOf(value) };
+      case 'string': {
+        const [length, before] = [fields.text('stringLength'), this.#open?.part ?? null];
+        if (length === '' && before === null) return { type, value: stringOf(value) };
+        return rangeIn(length, fields.text('offset'), stringOf(value), before);
+      }
       case 'hash':
         return hashOf(value, what, this.#note);
       case 'zset': {
@@ -233,7 +240,10 @@ function stringOf(value: Json): Uint8Array {
 function addedPartOf(type: DataType, json: Json): Part {
   const { shape, title } = type;
   const rules = type.form === 'whole' ? type.asText : undefined;
-  if (rules !== undefined && typeof json !== 'string') throw new FileFault(rules.unquoted);
+  const { base64 = '' } = isObject(json) ? json : {};
+  const isLong = `${base64}`.length > TEXT_BYTES_MAX;
+  if (rules !== undefined && typeof json !== 'string' && !isLong)
+    throw new FileFault(rules.unquoted);
   const bytes = bytesOf(json, 'the value');
   if (type.form === 'chunked') {
     if (type.isChunk(bytes)) return { type: shape.name, chunk: bytes };

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { printableJson } from '../../terminal/quoting.ts';
 import { hasExpiringFields, type Part, type StreamPart } from '../parts.ts';
-import { bufferOf, type KeyRecord, timeText } from './records.ts';
+import { bufferOf, type KeyRecord, TEXT_BYTES_MAX, timeText } from './records.ts';
 
 export function jsonLine({ db, key, part, expiresAt, end }: KeyRecord): string {
   const object = {
@@ -29,8 +29,9 @@ export function lostLine(lost: string, fields: Record<string, Uint8Array | numbe
   return `${printableJson({ lost, ...Object.fromEntries(texts) })}\n`;
 }
 
+/** Escapes could make a long text six times as long, which no line can hold. */
 function textOf(bytes: Uint8Array): string | { base64: string } {
-  return isUtf8(bytes)
+  return bytes.length <= TEXT_BYTES_MAX && isUtf8(bytes)
     ? bufferOf(bytes).toString()
     : { base64: bufferOf(bytes).toString('base64') };
 }
@@ -49,6 +50,8 @@ function scoreOf(word: Uint8Array): number | string {
 
 function contentOf(part: Part): object {
   if ('value' in part) return { value: textOf(part.value) };
+  if ('offset' in part)
+    return { stringLength: part.length, offset: part.offset, value: textOf(part.bytes) };
   if ('chunk' in part) return { value: { base64: bufferOf(part.chunk).toString('base64') } };
   if (part.type === 'stream') return streamOf(part);
   const { type, elements } = part;

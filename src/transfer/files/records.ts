@@ -4,6 +4,7 @@ import { KEY_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { DATABASES } from '../../core/types.ts';
 import { parseMoment } from '../../terminal/time.ts';
 import type { Part } from '../parts.ts';
+import { rangeOf } from '../string-ranges.ts';
 
 export interface KeyRecord {
   readonly db: number;
@@ -47,6 +48,29 @@ export function atLine<Result>(line: number, parse: () => Result): Result {
     if (error instanceof FileFault) error.line ??= line;
     throw error;
   }
+}
+
+/** The longest line or row. It holds the longest value of a collection as base64, and fits into a string of JavaScript. */
+export const LINE_LENGTH_MAX = 384 * 1024 * 1024;
+/** An export writes a longer value as base64, even if it is text. */
+export const TEXT_BYTES_MAX = 32 * 1024 * 1024;
+
+/** Reads a range of a long string. `before` is the part of the previous record, if this one must continue it. */
+export function rangeIn(
+  lengthText: string,
+  offsetText: string,
+  bytes: Uint8Array,
+  before: Part | null,
+) {
+  const [length, offset] = [wholeIn(lengthText), wholeIn(offsetText)];
+  const isSequel =
+    before === null ||
+    ('offset' in before &&
+      before.length === length &&
+      before.offset + before.bytes.length <= offset);
+  if (length > 0 && offset + bytes.length <= length && isSequel)
+    return rangeOf(length, offset, bytes);
+  throw new FileFault('the parts of a long string must have its length, lie within it, and ascend');
 }
 
 /** Takes a remark. Only the first of a topic is shown. */

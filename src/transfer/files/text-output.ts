@@ -4,7 +4,7 @@ import { typeName } from '../../core/apply/data-types.ts';
 import type { Holding, LinesTarget } from '../../core/features/holding.ts';
 import type { Account } from '../account.ts';
 import { IDEMPOTENT_MESSAGES } from '../pages.ts';
-import { bytesIn, type Part } from '../parts.ts';
+import { bytesIn, type Part, wordsOfPart } from '../parts.ts';
 import { PATHS, type Path } from '../paths.ts';
 import type { CsvWriter } from './csv.ts';
 import { jsonLine, wordsLine } from './json-writer.ts';
@@ -53,7 +53,7 @@ export class TextOutput implements LinesTarget {
   /** Adds the next part of the current key, or begins a key. */
   add(db: number, key: Uint8Array, part: Part): void {
     if ('elements' in part && part.elements.length === 0) return;
-    this.#bytes += DUE.PART_BYTES + key.length + bytesIn(wordsOf(part));
+    this.#bytes += DUE.PART_BYTES + key.length + bytesIn(wordsOfPart(part));
     const open = this.#open?.part;
     if (part.type === 'stream' && part.head?.idempotence?.messages.length)
       this.lacks(db, key, IDEMPOTENT_MESSAGES);
@@ -105,9 +105,4 @@ export class TextOutput implements LinesTarget {
       count: null,
     });
   }
-}
-
-function wordsOf(part: Part): readonly Uint8Array[] {
-  if (part.type === 'stream') return part.entries.flatMap(({ fields }) => fields);
-  return 'elements' in part ? part.elements : ['value' in part ? part.value : part.chunk];
 }

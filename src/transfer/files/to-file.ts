@@ -29,6 +29,7 @@ import {
 import { databasesIn } from '../redis/survey.ts';
 import { findShortfall } from '../safety/counts.ts';
 import { reportShortfall } from '../safety/second-check.ts';
+import { inRanges } from '../string-ranges.ts';
 import { converse, serverOf } from '../talk.ts';
 import { attachedKeys, leasedGap } from './leases.ts';
 import type { Write } from './output-file.ts';
@@ -212,17 +213,20 @@ export class ScanExport {
     return scopes;
   }
 
-  /** Returns false if the key has changed meanwhile. The reader of a list notices that itself. */
+  /** Returns false if the key has changed meanwhile. The reader of a list notices that itself, and a string is read at one moment. */
   async #writeLarge({ key, type, parts }: LargeKey): Promise<boolean> {
     const [db, { client, output }] = [this.#scan.connection.database, this.#scan];
-    const revisionOf = async () => type === 'list' || (await witnessOf(client, db, key)).revision;
+    const revisionOf = async () =>
+      type === 'list' || type === 'string' || (await witnessOf(client, db, key)).revision;
     const added = this.#additions.take(db, key, type);
     const [[before, after], revision] = [partsAround(added), await revisionOf()];
     try {
       for (const some of [before, parts, after]) {
         for await (const part of some) {
-          output.add(db, key, part);
-          await this.#flush();
+          for (const each of inRanges(part)) {
+            output.add(db, key, each);
+            await this.#flush();
+          }
         }
       }
       const expiry = await this.#reader.expiryOf(key);

@@ -6,6 +6,7 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { KeyChanged } from '../pages.ts';
 import { type Part, type StreamPart, whyAltered } from '../parts.ts';
 import { type Batch, CHANGED, type Expiry, type KeyReader } from '../reader.ts';
+import { RANGE_BYTES, ZEROS } from '../string-ranges.ts';
 
 /** Redis before 7 tells only the remaining time. */
 const REMAINING_TOLERANCE_MS = 2000;
@@ -97,19 +98,24 @@ export async function addDigests(
 export function digestOf(parts: Iterable<Part>): string {
   const sum = new Sum();
   for (const part of parts) {
-    const isShort = part.type === 'string' && part.value.length <= PLAIN_BYTES_MAX;
-    if (isShort) return joined(withoutCache(part.value));
+    if (part.type === 'string' && 'value' in part && part.value.length <= PLAIN_BYTES_MAX)
+      return joined(withoutCache(part.value));
     sum.add(part);
   }
   return sum.end();
 }
 
-/** Each word has its length before it, so other words give another text. */
+/** Each word has its length before it, so other words give another text. A long word gives way to its hash. */
 function joined(words: readonly Word[]): string {
   let text = '';
   for (const word of words) {
-    const own = word instanceof Uint8Array ? latin1(word) : `${word}`;
-    text += `${own.length}:${own}`;
+    const isLong = word instanceof Uint8Array && word.length > RANGE_BYTES;
+    const own = isLong
+      ? hash('sha256', word)
+      : word instanceof Uint8Array
+        ? latin1(word)
+        : `${word}`;
+    text += `${isLong ? word.length : own.length}:${own}`;
   }
   return text;
 }
@@ -122,9 +128,16 @@ class Sum {
   #sum = 0n;
   #sequence: Hash | null = null;
   #chunks = 0;
+  /** The length of a string that comes in ranges, and how much of it `#sequence` has. */
+  #length = 0;
+  #offset = 0;
 
   add(part: Part): void {
-    if (part.type === 'string') this.#item(...withoutCache(part.value));
+    if ('offset' in part) {
+      this.#fillTo(part.offset).update(part.bytes);
+      [this.#length, this.#offset] = [part.length, part.offset + part.bytes.length];
+    } else if (part.type === 'string')
+      for (const it of withoutCache(part.value)) this.#fillTo(0).update(it);
     else if ('value' in part)
       this.#item(wholeTypeNamed(part.type)!.comparable?.(part.value) ?? part.value);
     else if ('chunk' in part) this.#addChunk(part.type, part.chunk);
@@ -141,7 +154,16 @@ class Sum {
   }
 
   end(): string {
+    if (this.#length > 0) this.#fillTo(this.#length);
     return this.#sum.toString(36) + (this.#sequence?.digest('base64') ?? '');
+  }
+
+  /** A string's hash has all its zeros, so it does not depend on how the string is cut. */
+  #fillTo(offset: number): Hash {
+    this.#sequence ??= createHash('sha256');
+    for (let at = this.#offset; at < offset; at += ZEROS.length)
+      this.#sequence.update(ZEROS.subarray(0, offset - at));
+    return this.#sequence;
   }
 
   #addChunk(type: string, chunk: Uint8Array): void {
@@ -170,6 +192,9 @@ class Sum {
 
 function withoutCache(value: Uint8Array): Uint8Array[] {
   const { MAGIC, CACHE_AT, HEADER_BYTES } = SKETCH;
-  const isSketch = value.length >= HEADER_BYTES && latin1(value.subarray(0, 4)) === MAGIC;
+  const isSketch =
+    value.length >= HEADER_BYTES &&
+    value.length <= RANGE_BYTES &&
+    latin1(value.subarray(0, 4)) === MAGIC;
   return isSketch ? [value.subarray(0, CACHE_AT), value.subarray(HEADER_BYTES)] : [value];
 }

@@ -1,7 +1,7 @@
 /** The cluster that follows a source, as the FOLLOW commands show and change it (ADR 0073). */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ApexClient, ApexError, type Result } from '../../../clients/js/apex_kv.mjs';
+import { ApexClient, type Result } from '../../../clients/js/apex_kv.mjs';
 import { EXIT } from '../../base/exit.ts';
 import { type Access, clientOptionsOf } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
@@ -30,8 +30,10 @@ import {
   statusIn,
 } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
-import { ClusterConnection, oldLevelFailure } from '../connection.ts';
+import type { LongCommands } from '../batcher.ts';
+import { type ClusterConnection, oldLevelFailure } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
+import { isFailedRequest, LongRequests } from '../long-requests.ts';
 import { declarationsAt, sendingTo } from '../search-indexes.ts';
 import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
@@ -67,7 +69,8 @@ class Refused extends TransferFailure {
 export const isRefusal = (error: unknown, ...codes: RefusalCode[]): boolean =>
   error instanceof Refused && codes.includes(error.code);
 
-export const repliesIn = ({ value }: Result): RespReply[] => new RespReader().receive(value);
+export const repliesIn = ({ value }: Pick<Result, 'value'>): RespReply[] =>
+  new RespReader().receive(value);
 
 export class Fence {
   ring: Ring = keyRing(1);
@@ -78,7 +81,8 @@ export class Fence {
   /** The API that this command moves keys into. Statuses leave out a move into the other one. */
   api: MovedApi = 'all';
   /** Returns a new connection in Redis' protocol, which the caller closes. */
-  readonly connect: () => ClusterConnection;
+  readonly connect = (): ClusterConnection => this.long.connect();
+  readonly long: LongRequests;
   readonly #client: ApexClient;
   /** The importers that have begun through this fence, since it last opened the cluster. */
   readonly #importers = new Set<string>();
@@ -87,11 +91,11 @@ export class Fence {
 
   private constructor(
     client: ApexClient,
-    connect: () => ClusterConnection,
+    long: LongRequests,
     { name, reach }: ReturnType<typeof namesOf>,
   ) {
     this.#client = client;
-    this.connect = connect;
+    this.long = long;
     this.name = name;
     this.reach = reach;
   }
@@ -111,7 +115,7 @@ export class Fence {
     const client = new ApexClient(addresses, { ...clientOptionsOf(access), ...waits });
     const fence = new Fence(
       client,
-      () => new ClusterConnection(to, timeoutMs, given),
+      new LongRequests(to, timeoutMs, given),
       namesOf({ nodes: to, access: given, http }),
     );
     try {
@@ -235,14 +239,14 @@ export class Fence {
   }
 
   /** Sends an encoded list of commands. Throws TransferFailure or AccessError. */
-  async call(bytes: Uint8Array, isRepeatable = true): Promise<Result> {
+  async call(bytes: Uint8Array, isRepeatable = true, long: LongCommands = new Map()) {
     if (bytes.length > PAYLOAD_BYTES_MAX) throw tooLarge('it exceeds 16 MiB.');
     for (let attempt = 1; ; attempt++) {
       try {
         // `callAll` would encode each word again, and take one database for all commands.
-        return await this.#client.callEncoded(bytes);
+        return await this.long.call(this.#client, bytes, long, isRepeatable);
       } catch (error) {
-        const { code, detail } = error instanceof ApexError ? error : { code: '', detail: '' };
+        const { code, detail } = isFailedRequest(error) ? error : { code: '', detail: '' };
         if (code === 'TRANSACTION_TOO_LARGE') throw tooLarge(detail);
         if (code === 'FEATURE_LEVEL_TOO_LOW') throw this.#levelFailure();
         if (code === 'RESTORING') {

@@ -23,7 +23,14 @@ import {
   positionOf,
 } from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
-import { Batcher, type BatchSender, type Refusal, refusalIn, type Units } from '../batcher.ts';
+import {
+  Batcher,
+  type BatchSender,
+  type LongCommands,
+  type Refusal,
+  refusalIn,
+  type Units,
+} from '../batcher.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
 import { type Fence, RAISE_TEXT } from './fence.ts';
 import { commandText } from './units.ts';
@@ -106,8 +113,8 @@ export class GroupWriter implements BatchSender {
     return [['FOLLOW', 'APPLY', this.group, this.#attempt, from, to, position, ...floor]];
   }
 
-  async send(payload: Uint8Array, { to }: Units): Promise<'applied' | 'early'> {
-    const result = await this.#fence.call(payload);
+  async send(payload: Uint8Array, { to }: Units, long: LongCommands): Promise<'applied' | 'early'> {
+    const result = await this.#fence.call(payload, true, long);
     if (result.revision === 0) {
       const refusal = refusalIn(payload, result)!;
       const { code } = readRefusal(refusal.text);

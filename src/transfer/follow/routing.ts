@@ -4,13 +4,15 @@
  * A group may need the data of another one, as for RENAME. It then commits first, so that the data
  * is still there if the importer dies in between. If both need each other's, no order is safe.
  */
+
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { COMMAND, hasFlag, hasKeys, someKey } from '../../core/commands/row.ts';
 import { groupOfIndex } from '../../core/features/search/public.ts';
 import type { Words } from '../../core/features/talk.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import { HOME_GROUP, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { HOME_GROUP } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';
+import { isRefused } from '../failure.ts';
 import { type Effect, effectsOf, type KeyPlaces, keyWordsOf } from '../replayed/effects.ts';
 import type { Change } from '../replayed/stream-words.ts';
 import { groupFor, textsOf } from './search-commands.ts';
@@ -145,9 +147,12 @@ class Plan {
     if (last?.database === database && last.command.effect === 'deletes') return null;
     if (last !== undefined) throw this.#fault(args, 'its transaction changes its source first');
     await this.#sink.drain([this.#groupOf(key)]);
-    const { value } = await this.#sink.fence.demand(words, database);
-    if ((value?.length ?? 0) <= VALUE_BYTES_MAX) return value;
-    throw this.#fault(args, 'its source has over 8 MiB');
+    const reading = this.#sink.fence.demand(words, database).catch((error) => {
+      throw isRefused(error)
+        ? this.#fault(args, `its source cannot be read (${error.message})`)
+        : error;
+    });
+    return (await reading).value;
   }
 
   #groupOf(key: Uint8Array): number {

@@ -1,6 +1,7 @@
 /** Writes an RDB file to a cluster that follows. Later commands may still need its overdue keys. */
 
 import { EXIT } from '../../base/exit.ts';
+import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import type { Account } from '../account.ts';
 import { CollectionCommands, type Template } from '../commands.ts';
@@ -8,6 +9,7 @@ import { demandWhole, TransferFailure } from '../failure.ts';
 import type { KeyRecord } from '../files/records.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import type { RdbFile } from '../rdb/rdb-file.ts';
+import { inRanges } from '../string-ranges.ts';
 import { SKIP_ADVICE } from './module-data.ts';
 import type { CommandSink } from './sink.ts';
 
@@ -19,6 +21,7 @@ export async function loadSnapshot(
   { withLibraries = true, knowsIndexes = false, skipsModuleData = false } = {},
 ): Promise<number> {
   const records = new RdbRecords(file, account, knowsIndexes);
+  records.limits = await sink.fence.long.limits();
   const pass = { label: 'copying the snapshot', note: () => {}, wants: null, isLast: true };
   let collection = new CollectionCommands();
   let keys = 0;
@@ -40,7 +43,7 @@ export async function loadSnapshot(
   const refused = skipped - (skipsModuleData ? skippedOfModules : 0);
   if (refused > 0) {
     const other = skipsModuleData || skippedOfModules === 0 ? '' : ` ${SKIP_ADVICE}.`;
-    const remedy = `Later commands would need them. Remove them from the source, and start again.${other}`;
+    const remedy = `Later commands would need them. Remove them from the source or raise the limit, and start again.${other}`;
     const message = `a cluster cannot hold ${countText(refused, 'item')} of the snapshot.`;
     throw new TransferFailure(EXIT.ERROR, `${message} ${remedy}`);
   }
@@ -55,17 +58,17 @@ export async function loadSnapshot(
   return keys;
 }
 
-export function* commandsOf(
+function* commandsOf(
   { part, expiresAt, end }: Pick<KeyRecord, 'part' | 'expiresAt' | 'end'>,
   collection: CollectionCommands,
 ): Generator<Template> {
   // Time 0 would be in the past even for a group that holds back its expiry.
   const at = expiresAt === null ? null : Math.max(1, expiresAt);
   if (end === 'gone') yield ['DEL', null];
-  else if (part.type === 'string')
+  else if (part.type === 'string' && 'value' in part && part.value.length <= VALUE_BYTES_MAX)
     yield ['SET', null, part.value, ...(at === null ? [] : ['PXAT', at])];
   else {
-    yield* collection.of(part);
+    for (const each of inRanges(part)) yield* collection.of(each);
     if (end === 'more') return;
     yield* collection.last();
     if (at !== null) yield ['PEXPIREAT', null, at];

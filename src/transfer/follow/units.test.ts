@@ -82,7 +82,7 @@ test.each([
   [streamOf('MULTI', 'cluster syncslots finish'), /has moved or emptied slots/],
   [streamOf('SELECT 16', 'DEL k'), /DEL k is in database 16/],
   [streamOf('EXEC', 'MULTI', 'MULTI'), /MULTI is out of place/],
-  ['*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8388609\r\n', /SET k has a value over 8 MiB/],
+  ['*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$536870913\r\n', /SET k has a value over 512MiB/],
   ['*1\r\n$4\r\nPINGxx', /no command in Redis' protocol/],
   ['*1\r\n$-1\r\n', /no command in Redis' protocol/],
 ])('it stops at %j', (stream, message) => {

@@ -11,6 +11,7 @@ import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { WIDEST } from '../limits.ts';
 import { asReplicaRuns } from '../replayed/spellings.ts';
 import {
   type Change,
@@ -31,8 +32,8 @@ import { asPublicSearchCommand, textsOf } from './search-commands.ts';
 const [ARRAY, BULK, COMMENT, CR, LF, ZERO] = [0x2a, 0x24, 0x23, 0x0d, 0x0a, 0x30];
 const DIGITS_MAX = 10;
 const COMMENT_BYTES_MAX = 1024;
-/** This limit bounds the importer's memory. A transaction in one group must be much smaller. */
-const UNIT_BYTES_MAX = 256 * 1024 * 1024;
+/** This limit bounds the importer's memory. It leaves room for the longest string. */
+const UNIT_BYTES_MAX = 768 * 1024 * 1024;
 const WORD_BYTES_SHOWN = 60;
 const REFUSED = COMMAND.ADMIN | COMMAND.CATALOG;
 
@@ -154,14 +155,15 @@ export class UnitReader {
       if (at === 0) return 0;
       const bytes = this.#value;
       const end = at + bytes + 2;
-      if (bytes > VALUE_BYTES_MAX) {
-        if (!isMessage(args)) throw this.#fault(`${commandText(args)} has a value over 8 MiB`);
+      if (bytes > VALUE_BYTES_MAX && isMessage(args)) {
         this.#bytesToSkip = bytes + 2;
         this.#wordsToSkip = words - args.count - 1;
         return at;
       }
+      if (bytes > WIDEST.string.bytes)
+        throw this.#fault(`${commandText(args)} has a value over ${WIDEST.string.text}`);
       if (this.#offset + end - from - this.mark.offset - this.#skippedBytes > UNIT_BYTES_MAX) {
-        throw this.#fault('a transaction has over 256 MiB');
+        throw this.#fault('a transaction has over 768 MiB');
       }
       if (end > source.length) {
         this.#bytesNeeded = end - from;

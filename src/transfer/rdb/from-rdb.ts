@@ -15,6 +15,7 @@ import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import { FileFault, type ReadRecord, type RecordPages } from '../files/records.ts';
 import { isModuleType } from '../follow/module-data.ts';
+import { WIDEST } from '../limits.ts';
 import { listGap, listKey } from '../listed-gaps.ts';
 import { isOneValue, type Part, whyAltered, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
@@ -32,6 +33,8 @@ export class RdbRecords implements RecordSource {
   readonly unit = 'byte';
   position = 0;
   skipped = 0;
+  /** A key that exceeds these is skipped. */
+  limits = WIDEST;
   /** How many of the skipped items are keys or other data of modules. */
   skippedOfModules = 0;
   /** The sources of the function libraries. The last pass collects them, unless it takes only some keys. */
@@ -115,8 +118,9 @@ export class RdbRecords implements RecordSource {
     const end = event.kind === 'end' ? 'last' : 'more';
     this.position += pages.bytes;
     const part = event.kind === 'gap' ? null : pages.take(end === 'last');
-    const tooLong = `${isOneValue(type) ? 'value' : type === 'stream' ? 'entry' : 'element'} over 8 MiB`;
-    const reason = part === null ? tooLong : whyTooLarge(key, part);
+    const limit = this.limits[type === 'string' ? 'string' : 'value'];
+    const tooLong = `${isOneValue(type) ? 'value' : type === 'stream' ? 'entry' : 'element'} over ${limit.text}`;
+    const reason = part === null ? tooLong : whyTooLarge(key, part, this.limits);
     const altered = reason === null && pass.isLast ? whyAltered(part!) : null;
     if (altered !== null) listKey(this.#account, { key, type, reason: altered }, db);
     if (reason === null) return { db, key, part: part!, expiresAt, end, line };

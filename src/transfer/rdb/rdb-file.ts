@@ -1,4 +1,5 @@
 /** An RDB file, plain or gzipped, that can be read several times and by several readers at once. */
+
 import type { FileHandle } from 'node:fs/promises';
 import { TYPES_IN_REDIS } from '../../core/apply/data-types.ts';
 import { refusalIn } from '../../core/budget/refusal.ts';
@@ -14,10 +15,9 @@ import { RdbInput } from '../../core/rdb/input.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { Content } from '../files/content.ts';
 import { FileFault } from '../files/records.ts';
+import { WIDEST } from '../limits.ts';
 import { Pauses } from './pauses.ts';
 
-/** A longer string is passed over. It is a container, or more than a cluster can hold. */
-const STRING_BYTES_MAX = 32 * 1024 * 1024;
 const NAME_BYTES_SHOWN = 60;
 const MODULE_READERS = new Map(TYPES_IN_REDIS.flatMap(({ readers }) => [...readers]));
 
@@ -67,7 +67,7 @@ export class RdbFile {
     const place = { position: 0 };
     const content = this.#content.chunks(place);
     const pauses = new Pauses();
-    const input = new RdbInput(pauses, STRING_BYTES_MAX);
+    const input = new RdbInput(pauses, WIDEST.string.bytes);
     let events: FileEvent[] = [];
     let key: Uint8Array | null = null;
     const job = refusalIn(

@@ -166,8 +166,8 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
     ...['f8 05', 'f9 07', '00 0161 0176', `07 016d ${module}`, '1c 0172 01 00 05 03 0178'],
     ...['fc 0100000000000000', `07 0165 ${module}`, 'fd 01000000 00 0165 0176', '02 0130 00'],
     `07 0166 81 ${moduleIdOf('MBbloom--', 4).toString(16)} 02 01 00`,
-    // Its first page is under way when the large element comes.
-    ...['01 016c 43ea', '0178'.repeat(1001), large],
+    // Its first page is under way when the large member comes.
+    ...['02 016c 43ea', '0178'.repeat(1001), large],
     ...['fe 10', '00 0162 0176'],
   );
   store(node, Buffer.concat([file, Buffer.from('0f'.repeat(20))]));
@@ -176,7 +176,7 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
     'm\tJSON document\tanother format of the JSON module',
     'r\tarray\ttype of Redis 8.8',
     'f\tBloom filter\ta Bloom filter with another hash function; add its items again',
-    'l\tlist\telement over 8 MiB',
+    'l\tset\tmember or field name over 8 MiB',
     'b\tstring\tdatabase over 15\tdatabase 16\n',
   ].join('\n');
   expect(await kv(node, 'import a.rdb --dry-run')).toMatchObject({ exit: 1, listed });

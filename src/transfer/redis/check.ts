@@ -400,4 +400,4 @@ const stateOf = (target: KnownQuota) => (typeof target === 'string' ? undefined 
 const nameIn = ({ items }: RespReply): string => textOf(items[1]!)!;
 
 const isSketch = (part: Part): boolean =>
-  part.type === 'string' && latin1(part.value.subarray(0, 4)) === 'HYLL';
+  part.type === 'string' && 'value' in part && latin1(part.value.subarray(0, 4)) === 'HYLL';

@@ -59,7 +59,7 @@ export class RedisImport {
     this.#tally = tally;
     this.#account = account;
     this.#reader = source.reader(
-      { note: (text) => account.miss({ part: 'keys', text, count: null }) },
+      { limits: target.limits, note: (text) => account.miss({ part: 'keys', text, count: null }) },
       (key, what) =>
         listKey(account, { key, type: 'stream', reason: `lacks ${what}` }, this.#database),
     );
@@ -193,8 +193,8 @@ export class RedisImport {
     try {
       for await (const read of parts) {
         const part = await this.#byClusterClock(key, read);
-        reason = whyTooLarge(key, part);
-        if (reason !== null || 'value' in part) break;
+        reason = whyTooLarge(key, part, this.#target.limits);
+        if (reason !== null) break;
         await upload.add(part);
         fieldsEndAt = earliestEnd(fieldsEndAt, part);
         if (part.type === 'stream') count += part.entries.length;

@@ -1,13 +1,15 @@
 /** Estimates what a key's value counts towards the quota of a new cluster, from the value's parts. */
 
 import { chunkedTypeNamed, dataTypeNamed } from '../../core/apply/data-types.ts';
+import { BLOCK_BYTES_MAX } from '../../core/commands/cells/blocks.ts';
 import { CELL_OVERHEAD_BYTES, type CollectionType } from '../../core/commands/collection.ts';
 import { HASH, LIST, SET, STREAM, ZSET } from '../../core/commands/value-types.ts';
 import { SMALL, SMALL_HASH } from '../../core/engine/collections/open-collection.ts';
 import { cellOverheadOf, discountOf } from '../../core/engine/collections/quota.ts';
 import { MOVABLE_BYTES_MIN } from '../../core/engine/table/pinned.ts';
 import { SCORE_BYTES } from '../../core/features/zsets/public.ts';
-import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';
+import { bytesIn, type HashPart, type Part, type StreamPart, wordsOfPart } from '../parts.ts';
+import { inRanges } from '../string-ranges.ts';
 
 const TYPES: Readonly<Record<string, CollectionType>> = {
   hash: HASH,
@@ -20,12 +22,7 @@ const TYPES: Readonly<Record<string, CollectionType>> = {
 const STREAM_BYTES = { ENTRY: 17, WORD: 1, PENDING: 70 };
 const PENDING_SEQUENCE = 3;
 const DEADLINE_BYTES = 8;
-
-function elementsIn(part: Part): readonly Uint8Array[] {
-  if (part.type === 'stream') return part.entries.flatMap(({ fields }) => fields);
-  if ('elements' in part) return part.elements;
-  return ['value' in part ? part.value : part.chunk];
-}
+const BLOCK_OVERHEAD_BYTES = CELL_OVERHEAD_BYTES + 4;
 
 export class QuotaEstimate {
   #type: CollectionType | null = null;
@@ -35,10 +32,15 @@ export class QuotaEstimate {
   #longBytes = 0;
 
   add(part: Part): void {
-    for (const { length } of elementsIn(part))
+    for (const each of inRanges(part, BLOCK_BYTES_MAX)) this.#add(each);
+  }
+
+  #add(part: Part): void {
+    for (const { length } of wordsOfPart(part))
       if (length >= MOVABLE_BYTES_MIN) this.#longBytes += length;
     this.#type = TYPES[part.type] ?? dataTypeNamed(part.type)?.shape ?? null;
-    if (part.type === 'string') this.#count(0, 0, part.value.length);
+    if ('offset' in part) this.#count(0, 0, part.bytes.length + BLOCK_OVERHEAD_BYTES);
+    else if (part.type === 'string') this.#count(0, 0, part.value.length);
     else if ('value' in part) this.#count(0, 1, part.value.length);
     else if ('chunk' in part) {
       const { cells } = chunkedTypeNamed(part.type)!.contentOf(part.chunk);

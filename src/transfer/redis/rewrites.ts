@@ -1,19 +1,21 @@
 /** Reads keys from Redis again, where replaying its commands would not give, or has not given, the same value. */
+
 import { storeCommand } from '../../core/apply/table.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Words } from '../../core/features/talk.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';
-import { CollectionCommands } from '../commands.ts';
+import { CollectionCommands, type Template } from '../commands.ts';
 import { isModuleType } from '../follow/module-data.ts';
-import { commandsOf } from '../follow/snapshot.ts';
 import { copiesOf, type Unit } from '../follow/units.ts';
+import { WIDEST } from '../limits.ts';
 import { KeyChanged } from '../pages.ts';
-import type { Part } from '../parts.ts';
+import type { Part, RangePart } from '../parts.ts';
 import { CHANGED, type Expiry, type KeyReader } from '../reader.ts';
 import { keyWordsOf } from '../replayed/effects.ts';
 import { type Change, createsDocument, dependsOnJsonModule } from '../replayed/stream-words.ts';
+import { joinRanges } from '../string-ranges.ts';
 import { refusalOf } from './advice.ts';
 import type { Source } from './source.ts';
 
@@ -59,27 +61,36 @@ async function rewriteOf(
     [['DEL', key]],
     new CollectionCommands(),
   ];
-  let bytes = 0;
-  const add = (templates: ReturnType<typeof commandsOf>): void => {
+  let [bytes, longBytes] = [0, 0];
+  const ranges: RangePart[] = [];
+  const add = (templates: Iterable<Template>): void => {
     for (const template of templates) {
       commands.push(template.map((word) => word ?? key));
-      for (const word of commands.at(-1)!)
-        bytes += WORD_BYTES.HEAD + (word instanceof Uint8Array ? word.length : WORD_BYTES.NUMBER);
+      for (const word of commands.at(-1)!) {
+        const size = word instanceof Uint8Array ? word.length : WORD_BYTES.NUMBER;
+        if (size > VALUE_BYTES_MAX) longBytes += size;
+        else bytes += WORD_BYTES.HEAD + size;
+      }
     }
   };
   try {
     for await (const part of parts) {
       // No command lists those messages.
       if (part.type === 'stream' && part.head?.idempotence) return 'it remembers idempotent XADDs';
-      add(commandsOf({ part, expiresAt: null, end: 'more' }, collection));
-      if (bytes > UNIT.BYTES_MAX || commands.length > UNIT.COMMANDS_MAX)
+      if ('offset' in part) ranges.push(part);
+      else add(collection.of(part));
+      if (
+        bytes > UNIT.BYTES_MAX ||
+        longBytes > WIDEST.value.bytes ||
+        commands.length > UNIT.COMMANDS_MAX
+      )
         return 'it does not fit into one transaction';
     }
   } catch (error) {
     if (error instanceof KeyChanged) return CHANGED;
     throw error;
   }
-  add(collection.last());
+  add(ranges.length > 0 ? [['SET', null, joinRanges(ranges)]] : collection.last());
   const expiry = await readExpiry();
   if (expiry === 'gone') return CHANGED;
   if (expiry === null) return commands;

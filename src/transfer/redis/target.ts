@@ -8,6 +8,7 @@ import { accessErrorOf } from '../../client/resp-login.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
+import { type Limits, limitsAt } from '../limits.ts';
 import type { Expiry, Item } from '../reader.ts';
 import { WrittenKeys } from '../safety/written-keys.ts';
 import { allEnded, KeyWriter, type Upload } from '../writer.ts';
@@ -21,9 +22,11 @@ export class Target {
   clocksAgree = false;
   readonly connection: ClusterConnection;
   readonly writer: KeyWriter;
+  readonly limits: Limits;
   readonly written = new WrittenKeys();
 
-  private constructor(connection: ClusterConnection, writer: KeyWriter) {
+  private constructor(connection: ClusterConnection, writer: KeyWriter, limits: Limits) {
+    this.limits = limits;
     this.connection = connection;
     this.writer = writer;
   }
@@ -31,11 +34,14 @@ export class Target {
   static async open(to: readonly Address[], timeoutMs: number, access: Access): Promise<Target> {
     const connection = new ClusterConnection(to, timeoutMs, access);
     await connection.open('--to');
-    await connection.demandServedLevel('the cluster').catch((error) => {
-      connection.close();
-      throw error;
-    });
-    return new Target(connection, await KeyWriter.open(to, timeoutMs, access));
+    const limits = await connection
+      .demandServedLevel('the cluster')
+      .then(() => limitsAt(connection))
+      .catch((error) => {
+        connection.close();
+        throw error;
+      });
+    return new Target(connection, await KeyWriter.open(to, timeoutMs, access), limits);
   }
 
   /** Writes to the connection's database. Some keys may be written although it fails. */

@@ -73,6 +73,10 @@ function* factsOf({ value }: Item, time: number): Generator<Fact> {
       continue;
     }
     if ('value' in part) return yield [part.type, part.value];
+    if ('offset' in part) {
+      yield [part.length, part.offset, part.bytes];
+      continue;
+    }
     if ('chunk' in part) {
       yield [part.type, part.chunk];
       continue;

@@ -12,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { itemsOf } from '../../../src/backup/contents.ts';
 import { Target } from '../../../src/backup/restore/target.ts';
 import { restoreWhole } from '../../../src/backup/restore/whole.ts';
+import { ANONYMOUS } from '../../../src/client/access.ts';
 import { checkWholeStore } from '../../../src/core/apply/check.ts';
 import { SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
@@ -21,6 +22,7 @@ import { QUOTA_BYTES_MAX, SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settin
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import { removeDirectory, temporaryDirectory } from '../../../src/runtime/testing/cluster.ts';
 import { Account } from '../../../src/transfer/account.ts';
+import { LongRequests } from '../../../src/transfer/long-requests.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
 import { MIB } from '../heavy/data.ts';
 import { contentsOf, differenceOf } from './contents.ts';
@@ -253,7 +255,7 @@ class Run {
     const client = subject.client(100);
     const job = {
       plan,
-      target: new Target(client),
+      target: new Target(client, new LongRequests([subject.address], PATIENCE_MS, ANONYMOUS)),
       account: new Account(SILENT),
       changeSettings,
       ...choices,

@@ -34,6 +34,7 @@ async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> 
   const connection = connect(redis);
   await connection.pipeline([
     ['SET', 'video', new Uint8Array(VALUE_BYTES_MAX + 1)],
+    ['SADD', 'tags', new Uint8Array(VALUE_BYTES_MAX + 1)],
     ['PFADD', 'visitors', 'ada'],
     ['HSET', 'user', 'name', 'Ada'],
     ['SET', 'counter', '0', 'EX', '3600'],
@@ -52,7 +53,7 @@ async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> 
   demandEnd(
     checked,
     EXIT.ERROR,
-    /^stays +the string video: value over 8 MiB$/m,
+    /^stays +the set tags: member or field name over 8 MiB$/m,
     /^stays +the command PFDEBUG, with 1 call$/m,
     /^stays +the user app;/m,
     /^refused +of the user odd, the rule ~\*:cache: /m,
@@ -70,13 +71,14 @@ async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> 
   assert.equal(await ask(node, 'SET', 'old', '1'), 'OK');
   demandEnd(await move.try('--follow'), EXIT.ERROR, /holds keys already/);
   await ask(node, 'DEL', 'old');
+  await ask(node, 'CONFIG', 'SET', 'proto-max-bulk-len', '8mb');
   demandEnd(
     await move.try('--follow'),
     EXIT.ERROR,
-    /^video\tstring\tvalue over 8 MiB$/m,
+    /^video\tstring\tvalue over 8MiB \(proto-max-bulk-len\)$/m,
     /stays closed/,
   );
-  await ask(redis, 'DEL', 'video');
+  await ask(redis, 'DEL', 'video', 'tags');
 }
 
 async function whileFollowing(redis: Address, cluster: Cluster): Promise<void> {
@@ -99,8 +101,11 @@ async function whileFollowing(redis: Address, cluster: Cluster): Promise<void> {
   // The command is short, but its result is too long. Its position must not be stored.
   await ask(redis, 'SETRANGE', 'grown', `${VALUE_BYTES_MAX}`, 'x');
   assert.equal(await move.ended(), EXIT.ERROR);
-  assert.match(move.said, /refused a change of the source, SETRANGE grown: ERR string exceeds/);
-  demandEnd(await move.try('--follow'), EXIT.ERROR, /going on from.*SETRANGE grown/s);
+  assert.match(
+    move.said,
+    /the key grown is too large: the cluster takes strings up to 8MiB \(proto-max/,
+  );
+  demandEnd(await move.try('--follow'), EXIT.ERROR, /going on from.*the key grown/s);
   demandEnd(await move.try('--cut-over', '--force'), EXIT.OK, /may lack changes/);
   assert.equal(await ask(node, 'FCALL', 'one', '0'), '1');
   await ask(node, 'SET', 'surplus', '1');

@@ -27,10 +27,10 @@ const OTHERS: Word[][] = [
   ['SET', 'huge', new Uint8Array(VALUE_BYTES_MAX + 1)],
 ];
 const SKIPPED = [
-  '"a\\thash"\thash\telement over 8 MiB',
-  'huge\tstring\tvalue over 8 MiB',
-  'queue\tlist\telement over 8 MiB',
-  'tags\tset\telement over 8 MiB\tdatabase 2',
+  '"a\\thash"\thash\telement over 8MiB (proto-max-bulk-len)',
+  'huge\tstring\tvalue over 8MiB (proto-max-bulk-len)',
+  'queue\tlist\telement over 8MiB (proto-max-bulk-len)',
+  'tags\tset\tmember or field name over 8 MiB\tdatabase 2',
 ];
 
 export const importFromRedis = (cluster: Cluster): Promise<string> =>
@@ -47,7 +47,9 @@ export const importFromRedis = (cluster: Cluster): Promise<string> =>
         ['SELECT', '0'],
       ]);
       await redis.pipeline([...STRINGS.map((words) => ['SET', ...words]), ...OTHERS]);
+      await ours.call('CONFIG', 'SET', 'proto-max-bulk-len', '8mb');
       await checkRuns(cluster, address);
+      await ours.call('CONFIG', 'SET', 'proto-max-bulk-len', '512mb');
       const reads = STRINGS.flatMap(([key]) => [
         ['GET', key!],
         ['PEXPIRETIME', key!],

@@ -4,6 +4,7 @@ import { DATA_TYPES, HOLDINGS } from '../../../src/core/apply/features.ts';
 export const LIMITS = [
   'a full quota',
   'values on disk',
+  'values in pieces',
   'values in scratch files',
   'maxmemory',
   'the indexing of one request',

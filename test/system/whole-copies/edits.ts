@@ -27,6 +27,7 @@ const LIMITS: readonly (readonly [file: string, name: string, usual: string, sma
   ['backup/standby/edits.ts', 'SPLICE_ELEMENTS = ', '500', PAGE],
   ['transfer/batcher.ts', '{ commands: ', '1000', PAGE],
   ['transfer/writer.ts', 'REQUEST_BYTES = ', '512 * 1024', '32 * 1024'],
+  ['transfer/string-ranges.ts', 'STORED_RANGE_BYTES = ', 'RANGE_BYTES', 2048],
   ['transfer/reader.ts', 'PAGE_KEYS = ', '1000', PAGE],
   ['transfer/pages.ts', 'PAGE_ELEMENTS = ', '1000', PAGE],
   ['transfer/follow/scan.ts', 'PAGE_KEYS = ', '1000', PAGE],

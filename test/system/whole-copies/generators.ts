@@ -79,6 +79,31 @@ const allOf =
   (pen) =>
     pen.sendAll(...commands);
 
+/** With a low `piece-threshold`, these values are stored in pieces. One string is sparse, and one has only zeros. */
+const LARGE = SERIALS.join('-').repeat(2);
+const LARGE_VALUES: readonly Words[] = [
+  ['SET', '{k}dense', LARGE, 'PXAT', FAR],
+  ['SETBIT', '{k}sparse', 70_000, 1],
+  ['SETRANGE', '{k}zeros', 3000, '\0'],
+  ['HSET', '{k}wide-hash', 'large', LARGE],
+  ['RPUSH', '{k}wide-list', 'small', LARGE],
+  ['XADD', '{k}wide-stream', '*', 'large', LARGE],
+];
+
+/** Changes a few blocks of a long string, empties them, or replaces a large value. */
+function changeLarge(pen: Pen): Promise<unknown> {
+  const { stream } = pen;
+  const [key, at] = [stream.pick(['{k}dense', '{k}sparse']), stream.below(9000)];
+  return oneOf(
+    ['SETBIT', key, 8 * at, 1],
+    ['SETRANGE', key, at, stream.pick(['\0', 'x']).repeat(200)],
+    ['APPEND', key, 'more'],
+    ['SET', key, LARGE.slice(at / 4)],
+    ['HSET', '{k}wide-hash', 'large', LARGE.slice(at / 4)],
+    ['LSET', '{k}wide-list', -1, LARGE.slice(at / 4)],
+  )(pen);
+}
+
 const fillGroups = allOf(
   ...MANY.map((n) => `XADD {k}large-x0 1-${n + 1} n ${n}`),
   'XGROUP CREATE {k}large-x0 G 0',
@@ -305,6 +330,7 @@ export const GENERATORS: readonly Generator[] = [
   other('etcd', 'etcdauth|enable', fillEtcd, changeEtcd),
   other('follow', 'follow|seal', sealAndReopen, null),
   { ...other('redelivery', 'redeliver|confirm', holdPops, null), types: ['list', 'zset'] },
+  { ...other('pieces', 'pieces|add', allOf(...LARGE_VALUES), changeLarge), types: ['string', 'hash', 'list', 'stream'] },
   other('audit', 'audit|note', oneOf('AUDIT NOTE backup by hand')),
   other('settings', 'settings|set', changeSetting),
   other('eviction', 'eviction|set', evict, oneOf('GET cache:3', 'SET cache:4 used')),

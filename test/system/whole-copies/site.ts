@@ -40,6 +40,8 @@ export interface SitePlan {
   readonly dropsLog: boolean;
   /** Whether nearly all values lie on disk. */
   readonly isCold: boolean;
+  /** Longer values are sent and stored in pieces. */
+  readonly pieceThreshold: number;
 }
 
 export class Site {
@@ -58,10 +60,10 @@ export class Site {
   }
 
   static async open(folder: string, plan: SitePlan) {
-    const { layout, nodes, quotaBytes, dropsLog, isCold } = plan;
+    const { layout, nodes, quotaBytes, dropsLog, isCold, pieceThreshold } = plan;
     const groupCount = layout === 'one' ? 1 : 4;
     const spreadPrefixes = layout === 'home' ? SPREAD_PREFIXES : '';
-    const named = { ...DEFAULT_SETTINGS.named, spreadPrefixes };
+    const named = { ...DEFAULT_SETTINGS.named, spreadPrefixes, pieceThreshold };
     const settings = { ...DEFAULT_SETTINGS, groupCount, named, ...(quotaBytes && { quotaBytes }) };
     const members = await bootCluster(folder, nodes, {
       hasUsualPorts: true,

@@ -1,10 +1,12 @@
 /** One seed: its draws, its sites, its writers and the commands that it has run. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
+import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { until } from '../../../src/runtime/testing/cluster.ts';
 import { Refused } from './client.ts';
 import { PAGE } from './edits.ts';
@@ -92,6 +94,8 @@ export class Trial {
   readonly isTight: boolean;
   readonly hazards: Hazards;
   readonly #streams: Streams;
+  /** The `piece-threshold` of all sites. */
+  readonly #pieceThreshold: number;
   readonly #folder = mkdtempSync(join(tmpdir(), 'apex-kv-copies-'));
   readonly #stores: Store[] = [];
   #quotaBytes = AMPLE_BYTES;
@@ -108,6 +112,8 @@ export class Trial {
     this.plan = plan;
     this.#streams = new Streams(`${plan.seed}`);
     this.choices = this.#streams.stream('choices');
+    this.#pieceThreshold = this.#streams.stream('pieces').pick([64, 64, 1024, VALUE_BYTES_MAX]);
+    if (this.#pieceThreshold < VALUE_BYTES_MAX) this.notes.limits.add('values in pieces');
     const target = plan.isIntoSeveral ? this.choices.pick(['home', 'spread'] as const) : 'one';
     const source = this.choices.pick(['one', 'one', target, target, 'home', 'spread'] as const);
     this.layouts = { source: route.isInPlace ? target : route.features ? 'one' : source, target };
@@ -150,6 +156,7 @@ export class Trial {
       quotaBytes,
       dropsLog,
       isCold: this.plan.isCold,
+      pieceThreshold: this.#pieceThreshold,
     });
     this.#stores.push(new Store(site, this.notes, this.isTight));
     return this.#stores.at(-1)!;

@@ -9,6 +9,7 @@ import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import { AFTER_TWO } from '../../commands/long-words.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
   COMMAND,
@@ -85,7 +86,7 @@ const FOLLOWING_ROWS = commands('server', SINCE.following, [
   ['FOLLOW|TOKEN key token', 4, FLAGS | FREES, KEY, following(token),
     "Gives a lease the source's token, and detaches its keys", { events: NO_EVENTS }],
   ['FOLLOW|SPLICE key from count [element ...]', -5, FLAGS | GROWS, KEY, following(splice),
-    'Replaces a range of a list', { events: NO_EVENTS }],
+    'Replaces a range of a list', { events: NO_EVENTS, mayBeLong: AFTER_TWO }],
 ]);
 
 // biome-ignore format: a table

@@ -4,11 +4,12 @@
  *
  * It counts no work and never pauses. So only the tools may use it, and RESTORE does not.
  */
+
 import { concatBytes } from '../../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { expect } from '../../rdb/format.ts';
 import { TOO_LONG } from '../../rdb/input.ts';
-import { VALUE_BYTES_MAX } from '../../types.ts';
+import { DOCUMENT_BYTES_MAX } from './limits.ts';
 import { numberText } from './numbers.ts';
 import { quoted } from './text.ts';
 
@@ -100,7 +101,7 @@ class Converter {
   }
 
   get isTooLong(): boolean {
-    return this.#textBytes > VALUE_BYTES_MAX;
+    return this.#textBytes > DOCUMENT_BYTES_MAX;
   }
 
   get text(): Uint8Array {

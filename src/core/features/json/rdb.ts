@@ -7,9 +7,9 @@ import { moduleIdIn, moduleIdOf, oneStringReader, writeModuleValue } from '../..
 import type { RdbOutput } from '../../rdb/output.ts';
 import type { Part } from '../../rdb/parts.ts';
 import { rewritePayload } from '../../rdb/payload.ts';
-import { VALUE_BYTES_MAX } from '../../types.ts';
 import { jsonOfCbor } from './cbor.ts';
 import { JSON_TYPE } from './document.ts';
+import { DOCUMENT_BYTES_MAX } from './limits.ts';
 
 /** In this version, a value is one string with the document's text. */
 export const TEXT_ID = moduleIdOf(JSON_TYPE, 3);
@@ -28,12 +28,12 @@ export const convertPayload = (bytes: Uint8Array): Uint8Array | string | null =>
   moduleIdIn(bytes) === CBOR_ID ? complete(orRefusal(rewritePayload(bytes, convert))) : null;
 
 function* convert(input: RdbInput, output: RdbOutput): Job {
-  input.stringBytesMax = VALUE_BYTES_MAX;
+  input.stringBytesMax = DOCUMENT_BYTES_MAX;
   output.byte(yield* input.byte());
   yield* input.u64();
   const parts: Part[] = [];
   yield* CBOR_READER.read(input, (part) => parts.push(part));
   const [document] = parts;
-  expect(document?.kind === 'element', 'its document has over 8 MiB');
+  expect(document?.kind === 'element', 'its document has over 256 MiB');
   yield* writeModuleValue(output, TEXT_ID, [document.value]);
 }

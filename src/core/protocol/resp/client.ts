@@ -1,6 +1,6 @@
 /** The client side of RESP, for `kv import`, tests and the simulator. It allocates freely. */
 import { latin1 } from '../../commands/arguments.ts';
-import { appendGather, dropGathered, newGather } from '../gather.ts';
+import { appendGather, dropGathered, largeBytes, newGather, takeGathered } from '../gather.ts';
 
 /** A string has one character for each byte. */
 export type Word = string | Uint8Array;
@@ -104,12 +104,14 @@ export class RespReader {
     const source = this.#tail.bytes.subarray(0, this.#tail.used);
     let end = 0;
     while (this.#passItem(source)) if (this.#lacking.length === 0) end = this.#at;
-    const whole = source.slice(0, end);
+    // A large buffer that ends with its reply is handed over, which saves a copy of a long value.
+    const isTaken = end === source.length && largeBytes(this.#tail) > 0;
+    const whole = isTaken ? takeGathered(this.#tail) : source.slice(0, end);
     const replies: RespReply[] = [];
     for (let at = 0; at < end; at += replies.at(-1)!.bytes.length) {
       replies.push(parseReply(whole, at));
     }
-    dropGathered(this.#tail, end);
+    if (!isTaken) dropGathered(this.#tail, end);
     this.#at -= end;
     return replies;
   }

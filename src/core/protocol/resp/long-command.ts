@@ -177,7 +177,12 @@ function mayStage(command: AnyCommand): boolean {
   if ((flags & (WRITES | NEVER_STAGES)) !== WRITES || split !== null) return false;
   // A keyword that keys follow may still be to come.
   if (typeof keys[3] === 'object') return false;
-  return keys[0] > 0 || keys.length > 3 || hasFlag(command, SCRIPT | PUBLISHES);
+  return (
+    keys[0] > 0 ||
+    keys.length > 3 ||
+    command.mayBeLong !== null ||
+    hasFlag(command, SCRIPT | PUBLISHES)
+  );
 }
 
 const storesString = ({ command: { group, replaces }, isKey }: Plan, word: number): boolean =>

@@ -91,7 +91,7 @@ export const REQUESTS = {
   ),
   VALUE_TOO_LARGE: notApplied(
     EXIT.ERROR,
-    'The value is, or would become, longer than 8 MiB.',
+    'The value is, or would become, longer than its limit, which is at most `proto-max-bulk-len`.',
     'Split it over several keys.',
   ),
   TRANSACTION_TOO_LARGE: notApplied(

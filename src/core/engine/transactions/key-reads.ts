@@ -1,7 +1,7 @@
 /** The commands of a transaction that read one key. Each pushes one row. */
 import { asciiBytes } from '../../../base/text.ts';
 import { SINCE } from '../../capabilities.ts';
-import { isString } from '../../commands/collection.ts';
+import { TYPE } from '../../commands/collection.ts';
 import { byteRange } from '../../commands/key-space.ts';
 import { nameOfType } from '../../commands/value-types.ts';
 import { TX } from '../../transaction.ts';
@@ -16,7 +16,7 @@ import type { TxRows } from './rows.ts';
 const ROWS_BYTES_MAX = 1024 * 1024;
 
 export function readKey(context: TxContext, key: DraftKey): void {
-  const { command, draft, rows, now } = context;
+  const { command, draft, progress, rows, now } = context;
   draft.countLookup(key);
   if (!key.exists) {
     rows.push(STATUS.NOT_FOUND, 0);
@@ -28,10 +28,10 @@ export function readKey(context: TxContext, key: DraftKey): void {
   switch (command.operation) {
     case TX.GET:
       rows.push(STATUS.VALUE, revision);
-      if (needsPieces(context, key, lengthOf(key))) break;
-      if (isLong(key)) appendRange(context, key, 0, lengthOf(key));
-      else if (key.edits === null) rows.append(key.value, key.valueAt, key.valueBytes);
-      else rows.append(key.edits.read(0, key.valueBytes), 0, key.valueBytes);
+      // Every GET in a script comes here, so the usual case makes no further call.
+      if (key.type !== TYPE.STRING || key.edits !== null || progress.isInPieces) get(context, key);
+      else if (rows.used + key.valueBytes > ROWS_BYTES_MAX) get(context, key);
+      else rows.append(key.value, key.valueAt, key.valueBytes);
       break;
     case TX.LENGTH:
       rows.pushNumber(revision, lengthOf(key));
@@ -52,11 +52,15 @@ export function readKey(context: TxContext, key: DraftKey): void {
 
 /** If the key holds a collection, pushes WRONG_TYPE with the name of its type. */
 export function refusesCollection(rows: TxRows, { type, revision }: DraftKey): boolean {
-  if (isString(type)) return false;
+  if (type === TYPE.STRING || type === TYPE.LONG_STRING) return false;
   const name = asciiBytes(nameOfType(type));
   rows.push(STATUS.WRONG_TYPE, revision);
   rows.append(name, 0, name.length);
   return true;
+}
+
+function get(context: TxContext, key: DraftKey): void {
+  if (!needsPieces(context, key, lengthOf(key))) appendRange(context, key, 0, lengthOf(key));
 }
 
 function getRange(context: TxContext, key: DraftKey): void {

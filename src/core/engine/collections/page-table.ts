@@ -123,12 +123,6 @@ export class Pages {
     return this.#state.table.level >= SINCE.leanCollections;
   }
 
-  /** Whether the running removal is a large one of rule 7. */
-  get isStashing(): boolean {
-    const hasLevel = this.#state.table.level >= SINCE.leanRemovals;
-    return this.isRemoving && this.#undo.count >= PARTS_MAX && hasLevel;
-  }
-
   /** Pages and blobs. */
   get count(): number {
     const { tables } = this.#state;
@@ -265,7 +259,8 @@ export class Pages {
   /** Takes `cells` cells out of a leaf. They are the bytes [from, to). */
   cutCells(address: number, from: number, to: number, cells: number): void {
     const page = this.pageAt(address);
-    if (this.#undo.count >= PARTS_MAX && this.isStashing && !this.#open(address)) {
+    const isLargeRemoval = this.isRemoving && this.#undo.count >= PARTS_MAX;
+    if (isLargeRemoval && this.#state.table.level >= SINCE.leanRemovals && !this.#open(address)) {
       this.#stash(address, from, cells);
       return;
     }

@@ -311,7 +311,7 @@ function joinSibling(tree: Cursor, depth: number): boolean {
   const address = tree.addresses[depth]!;
   if (2 * fillOf(pages, address) >= FULL) return false;
   const parent = tree.addresses[depth - 1]!;
-  if (depth === tree.depth && pages.isStashing) {
+  if (depth === tree.depth && pages.isRemoving && pages.stashedCells > 0) {
     pages.sparseParents.add(pages.idAt(parent));
     return false;
   }

@@ -184,7 +184,7 @@ test.each([
     'a quarter of request-memory',
     16 * MIB,
   ],
-  [9, {}, ['SADD', 's'], 'the limit of this word', 8 * MIB],
+  [9, {}, ['SMOVE', 's', 't'], 'the limit of this word', 8 * MIB],
   [9, {}, ['LPOS', 'l'], 'the limit of this word', 8 * MIB],
   [8, {}, ['SET', 'k'], 'the limit below feature level 9', 8 * MIB],
 ])(

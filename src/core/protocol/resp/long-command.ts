@@ -31,16 +31,18 @@ const GAP = new Uint8Array(4);
 const SEARCHED_COMMANDS_MAX = 64;
 const { BLOCKS, CATALOG, RESTORES, AUDITED, SPANS_KEYS, SCRIPT, PUBLISHES, WRITES } = COMMAND;
 const NEVER_STAGES = BLOCKS | CATALOG | RESTORES | AUDITED | SPANS_KEYS;
-/** The members of these groups' collections are keys of cells, which keep the limit of a record. */
-const GROUPS_OF_MEMBERS = ['set', 'sorted-set', 'geo'];
 
 /** What is known about a command that may stage words. */
 interface Plan {
   readonly command: AnyCommand;
-  /** 1 for each word that is a key. */
+  /** These have a 1 for each word that is a key, and for each that may be longer than 8 MiB. */
   readonly isKey: Uint8Array;
+  readonly isValue: Uint8Array;
   readonly group: number;
 }
+
+/** A word is kept in the request, or it is staged as a key's string, as another value, or as anything else. */
+type Role = 'kept' | 'string' | 'value' | 'name';
 
 const tooLarge = (code: ErrorCode, detail: string): Reply =>
   error(withDetail(failureText(code), detail));
@@ -78,7 +80,8 @@ export class LongCommand {
     const staging = plan === null || plan === 'none' || plan.isKey[word] === 1 ? null : plan;
     const mayBeString = bytes > pieceThreshold && state.upload?.takesString !== false;
     const isString = staging !== null && mayBeString && storesString(staging, word);
-    const fault = this.#sizeFault(state, bytes, isString ? 'string' : (staging?.command ?? null));
+    const shared = staging?.isValue[word] === 1 ? 'value' : 'name';
+    const fault = this.#sizeFault(state, bytes, isString ? 'string' : staging ? shared : 'kept');
     if (fault !== null) return fault;
     this.#isStaging = staging !== null;
     const standIn = this.#isStaging ? asciiBytes(`(${bytes} bytes)`) : null;
@@ -119,15 +122,13 @@ export class LongCommand {
     for (let word = 0; word < count; word++) target.push(at[word]!, bytes[word]!);
   }
 
-  /** `user` is 'string' for a word that becomes a key's string, the command of another staged word, or null. */
-  #sizeFault({ upload }: RespState, bytes: number, user: AnyCommand | 'string' | null) {
+  #sizeFault({ upload }: RespState, bytes: number, role: Role): Reply | null {
     const settings = this.#settings;
-    const isValue = user !== null && user !== 'string' && !GROUPS_OF_MEMBERS.includes(user.group);
     const stringBytesMax = stringBytesMaxOf(settings);
-    let bytesMax = user === 'string' ? stringBytesMax : Math.min(stringBytesMax, VALUE_BYTES_MAX);
-    if (isValue) bytesMax = valueBytesMaxOf(settings);
+    let bytesMax = role === 'string' ? stringBytesMax : Math.min(stringBytesMax, VALUE_BYTES_MAX);
+    if (role === 'value') bytesMax = valueBytesMaxOf(settings);
     if (bytes > bytesMax) {
-      let limit = isValue ? 'a quarter of request-memory' : 'the limit of this word';
+      let limit = role === 'value' ? 'a quarter of request-memory' : 'the limit of this word';
       if (bytesMax === stringBytesMax) limit = 'proto-max-bulk-len';
       if (settings.featureLevel < SINCE.largeValues)
         limit = `the limit below feature level ${SINCE.largeValues}`;
@@ -137,7 +138,7 @@ export class LongCommand {
       );
     }
     const sharedMax = Math.floor(settings.named.requestMemoryBytes / 2);
-    const isShared = user !== null && user !== 'string';
+    const isShared = role === 'value' || role === 'name';
     if (!isShared || (upload?.sharedBytes ?? 0) + bytes <= sharedMax) return null;
     return tooLarge('TRANSACTION_TOO_LARGE', `half of request-memory is ${sharedMax} bytes`);
   }
@@ -167,8 +168,9 @@ export class LongCommand {
       const refused = accessControl.check(state.login, command, args, database);
       if (refused !== null) return refuse(call, refused);
     }
+    const isValue = isKey.map((_, at) => Number(command.mayBeLong?.(args, at) ?? false));
     const group = state.upload?.group ?? groupOf(state, call, command);
-    return group === null ? 'none' : { command, isKey, group };
+    return group === null ? 'none' : { command, isKey, isValue, group };
   }
 }
 

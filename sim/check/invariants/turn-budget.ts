@@ -26,6 +26,8 @@ import { violate } from '../online/violate.ts';
 const COPIES_MAX = 4;
 /** No value in a random run is longer. */
 const VALUE_BYTES = 128 * 1024;
+/** Under a low `piece-threshold`, a native operation writes or returns a whole value of many blocks in one slice. */
+const BLOCK_WORK = 6 * WORK.KEY;
 /** A collection that outgrows its record gets its first pages in one slice. */
 const SLICE_PAGES_MAX = 32;
 
@@ -57,7 +59,9 @@ export class TurnBudgetCheck {
     const { newKeys, newPages, entryBytes, isReplaced } = this.#changes(node);
     const expired = 2 * WORK.KEY * config.expiredPerEntryMax;
     const resultBytes = Math.max(largestOf(storeOut.reads), largestOf(storeOut.writes));
-    const slice = COPIES_MAX * Math.max(VALUE_BYTES, entryBytes, resultBytes) + expired;
+    const blocks = Math.max(entryBytes, resultBytes) / config.settings.named.pieceThreshold;
+    const copies = COPIES_MAX * Math.max(VALUE_BYTES, entryBytes, resultBytes);
+    const slice = copies + BLOCK_WORK * Math.floor(blocks) + expired;
     const judge = (what: string, count: number, limit: number): void => {
       if (count > limit) violate('turn-budget', `node ${config.id} has ${count} ${what} in a turn`);
     };

@@ -14,6 +14,7 @@ const FOLDERS = ['src', 'sim', 'bench', 'test', 'deploy', 'ui/src', 'clients/js'
 const WITH_LONGER_LIMIT = [
   'src/backup/large-pairs.real.test.ts',
   'src/backup/archiving/upkeep.real.test.ts',
+  'src/daemon/long-values.real.test.ts',
 ];
 
 const DECLARES_TEST = /^(test|describe)\b/;

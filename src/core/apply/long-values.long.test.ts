@@ -20,7 +20,7 @@ import { Replica } from './testing/fixture.ts';
 import { call, type Words } from './testing/fixture-words.ts';
 
 const MIB = 2 ** 20;
-const LIMIT = 14 * MIB;
+const LIMIT = 16 * MIB;
 
 /** The reply, or the status of a refused request. */
 function answer(replica: Replica, ...commands: Words[]): string | number {
@@ -36,8 +36,8 @@ const withValue = (source: string): Words => [
 ];
 
 /** A store whose hash `h` has a value at the limit: so many of this unit as fit between the two ends. */
-function holding(unit = 'x', head = '', tail = ''): Replica {
-  const named = { ...USUAL_NAMED, requestMemoryBytes: 64 * MIB, protoMaxBulkLen: LIMIT };
+function holding(unit = 'x', head = '', tail = '', requestMemoryBytes = 4 * LIMIT): Replica {
+  const named = { ...USUAL_NAMED, requestMemoryBytes };
   const settings = { featureLevel: FEATURE_LEVEL_MAX, named, quotaBytes: 2 ** 32 };
   const replica = Replica.formed(settings, { regionBytes: 64 * MIB, scripts });
   const block = unit.repeat(MIB / unit.length);
@@ -143,15 +143,15 @@ test('RESTORE refuses a long member', () => {
   expect(answer(holding(), words)).toContain('(8 MiB in a name or member)');
 });
 
-test('a popped element at the limit is held, and returns whole', () => {
-  const replica = holding();
-  answer(replica, withValue("redis.call('RPUSH', 'l', v)"));
+test('long popped elements are held in more than 256 records, and return whole', () => {
+  const replica = holding('x', '', '', 8 * LIMIT);
+  answer(replica, withValue("redis.call('RPUSH', 'l', v, v)"));
   const key = new Uint8Array(TICKET_KEY_BYTES).fill(1, 0, 9);
-  expect(replica.one({ ...call('LPOP l 1'), key }).status).toBe(STATUS.VALUE);
-  expect([heldElements(replica.state), answer(replica, 'LLEN l')]).toEqual([1, ':0\r\n']);
+  expect(replica.one({ ...call('LPOP l 2'), key }).status).toBe(STATUS.VALUE);
+  expect([heldElements(replica.state), answer(replica, 'LLEN l')]).toEqual([2, ':0\r\n']);
   expect(answer(replica, ['REDELIVER', 'RETURN', latin1(key.subarray(0, 16))])).toBe(':0\r\n');
   expect(answer(replica, withValue("return redis.call('LPOS', 'l', v, 'COUNT', 0)"))).toBe(
-    '*1\r\n:0\r\n',
+    '*2\r\n:0\r\n:1\r\n',
   );
   expect(heldElements(replica.state)).toBe(0);
 });

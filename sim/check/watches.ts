@@ -16,8 +16,6 @@ import type { Journal, Noted } from './reference/journal.ts';
 import { typeOf } from './reference/key-space.ts';
 
 const VALUE_BYTES_MAX = 4096;
-/** The same for an event in which only the expiry has changed. */
-const KEPT_VALUE_BYTES_MAX = 255;
 
 export const revisionsOf = (cursor: string): readonly number[] => readCursor(cursor)!.revisions;
 
@@ -119,8 +117,8 @@ export class WatchCheck {
     const removal = isFlush ? [] : [`${wasExpired ? 'expire' : 'delete'} ${key} null null`];
     if (stored === null) return removal;
     const { value } = stored;
-    const bytesMax = stored.hasOnlyNewExpiry === true ? KEPT_VALUE_BYTES_MAX : VALUE_BYTES_MAX;
-    const isShown = typeof value === 'string' && value.length <= bytesMax && !stored.blockBytes;
+    const isShown =
+      typeof value === 'string' && value.length <= VALUE_BYTES_MAX && !stored.blockBytes;
     const text = isShown && this.scope.hasValues ? `"${value}"` : null;
     return [...(wasExpired ? removal : []), `put ${key} ${typeOf(value)} ${text}`];
   }

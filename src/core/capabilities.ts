@@ -231,7 +231,7 @@ const FIRST_LEVELS = {
   askingForRoom: 9,
   /** Members repair each other's damaged values one by one, and an entry declares a value lost if none has a good copy. */
   valueRepair: 9,
-  /** A change of a key's expiry reads no value from disk. Its event for watchers has no string of 256 bytes or more. */
+  /** A change of a key's expiry reads no value from disk. */
   expiryWithoutValue: 9,
   /** Strings may have 512 MiB, and other values a quarter of `request-memory`. They are sent and stored in pieces. */
   largeValues: 9,

@@ -279,13 +279,9 @@ export class Draft {
     return this.#before.isRestoring ? 'RESTORING' : this.#before.refusesWrites ? 'READ_ONLY' : null;
   }
 
-  #store(
-    { database, key }: Place,
-    stored: Omit<StoredKey, 'revision'>,
-    hasOnlyNewExpiry = false,
-  ): void {
+  #store({ database, key }: Place, stored: Omit<StoredKey, 'revision'>): void {
     this.#written.push({ database, key });
-    this.#change(database, key, { ...stored, revision: this.revision, hasOnlyNewExpiry });
+    this.#change(database, key, { ...stored, revision: this.revision });
   }
 
   get stringBytesMax(): number {
@@ -303,10 +299,7 @@ export class Draft {
 
   /** Gives an existing key a new revision, and leaves its value as it is stored. */
   touch(key: string, deadline = this.find(key)!.deadline): void {
-    const old = this.find(key)!;
-    const isSame = old.revision !== this.revision || old.hasOnlyNewExpiry === true;
-    const hasOnlyNewExpiry = isSame && this.level >= SINCE.expiryWithoutValue;
-    this.#store({ database: this.database, key }, { ...old, deadline }, hasOnlyNewExpiry);
+    this.#store({ database: this.database, key }, { ...this.find(key)!, deadline });
   }
 
   /** Like `touch`, but a deadline that is not in the future deletes the key. */

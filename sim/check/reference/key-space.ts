@@ -78,8 +78,6 @@ export interface StoredKey {
   readonly revision: number;
   /** Only `extendLeases` changes it. */
   deadline: number;
-  /** Its revision has changed only the expiry, at a feature level where such an event lacks a long string. */
-  readonly hasOnlyNewExpiry?: boolean;
 }
 
 export const firstDeadlineOf = (value: Value): number =>

@@ -211,6 +211,20 @@ describe('at a node without the replica', () => {
     expect(cluster.scenario.state(cluster.leader).watch.ownReads).toBeLessThan(8 * 1000);
   });
 
+  test('a watch gets a cold string with its new expiry, from the past and from the feed', () => {
+    const cluster = new SpreadCluster({ storeMemoryBytesMax: 1 });
+    const [writer, value] = [cluster.connect(cluster.leader), 'v'.repeat(600)];
+    writer.ask(`SET {a} ${value}`);
+    const { cold } = cluster.scenario.replica(cluster.leader, cluster.group)!.store.slab;
+    cluster.scenario.until(() => cold.stubs === 1);
+    const { cursor } = watch(cluster, 'KEY {a} NOVALUES', cluster.leader);
+    writer.ask('EXPIRE {a} 900');
+    const { client } = watch(cluster, `KEY {a} AFTER ${cursor}`);
+    expect(values(client, 1)).toEqual([value]);
+    writer.ask('PERSIST {a}', 'SET {a} short');
+    expect(values(client, 2)).toEqual([value, 'short']);
+  });
+
   // Another question could be answered with COMPACTED, although the watcher lacks nothing.
   test('a watch asks the leader no more once it has the last event that it lacked', () => {
     const cluster = new SpreadCluster({ turnWorkMax: 64 * 1024 });

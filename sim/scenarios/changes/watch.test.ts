@@ -9,6 +9,7 @@ import {
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { WatchClients } from '../../workloads/redis/watch-clients.ts';
 import { type Knobs, startScenario, startThree } from '../directed.ts';
+import { addCold, damage, diskBytes, jobOf, useAt, withBacklog } from '../disks/backlog.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 function textOf(news: WatchNews): string {
@@ -320,4 +321,61 @@ test('resumed watches share their passes over the history, and each gets a flush
   }
   const { ownReads, watchers } = scenario.state(one).watch;
   expect(ownReads + watchers.search.reads).toBeLessThan(4 * 600);
+});
+
+/** A node with the cold strings `a/1` to `a/3`, and a cursor from before they have got an expiry. */
+function withRenewedCold() {
+  const backlog = withBacklog(1);
+  const { scenario, redis } = backlog;
+  const open = (words: string) => new Watch(new ScriptedRedisClient(scenario, 1), words);
+  addCold(backlog, 3, ...[1, 2, 3].map((n) => ['SET', `a/${n}`, jobOf(1000 + n)]));
+  const first = open('PREFIX a/ NOVALUES');
+  first.next();
+  const { cursor } = first;
+  const { cold } = scenario.replica(1)!.store.slab;
+  const { readNow } = cold;
+  const counted = { reads: 0 };
+  cold.readNow = (...range) => ++counted.reads > 0 && readNow!(...range);
+  redis.ask('EXPIRE a/1 900', 'EXPIRE a/2 900', 'EXPIRE a/3 900');
+  expect(first.next(3)).toEqual(['put a/1 string', 'put a/2 string', 'put a/3 string']);
+  expect([counted.reads, cold.reads]).toEqual([0, 0]);
+  return { ...backlog, resume: () => open(`PREFIX a/ AFTER ${cursor}`) };
+}
+
+const COLD_PUTS = [1, 2, 3].map((n) => `put a/${n} ${jobOf(1000 + n)}`);
+
+test('the event of a new expiry has its string, whether that is hot or cold, and only a watcher reads it', () => {
+  const { redis, resume } = withRenewedCold();
+  const watch = resume();
+  expect(watch.next(4)).toEqual(['start', ...COLD_PUTS]);
+  const hot = 'h'.repeat(4096);
+  redis.ask('PERSIST a/1', `SET a/1 ${hot}`, 'EXPIRE a/1 9', 'GETEX a/2 EX 9', 'DEL a/2');
+  expect(watch.next(5)).toEqual([
+    COLD_PUTS[0],
+    `put a/1 ${hot}`,
+    `put a/1 ${hot}`,
+    COLD_PUTS[1],
+    'delete a/2',
+  ]);
+});
+
+test('such an event follows its string to another file, and the history ends where a string is gone', () => {
+  const { scenario, redis, resume } = withRenewedCold();
+  const { files } = scenario.replica(1)!.store.slab.cold;
+  const old = [...files.keys()];
+  // Garbage makes the newest file sparse too.
+  redis.ask(['RPUSH', 'queue', ...Array.from({ length: 60 }, (_, n) => jobOf(2000 + n))]);
+  scenario.until(() => useAt(scenario, 1).coldValues === 263);
+  redis.ask('DEL queue');
+  scenario.until(() => !old.some((number) => files.has(number)));
+  expect(resume().next(4)).toEqual(['start', ...COLD_PUTS]);
+  redis.ask('DEL a/1 a/2 a/3');
+  scenario.until(() => diskBytes(scenario, 1) === 0);
+  expect(resume().next(2)).toEqual(['start', 'COMPACTED']);
+});
+
+test('a damaged string is in no event', () => {
+  const { scenario, resume } = withRenewedCold();
+  damage(scenario, 1, jobOf(1002));
+  expect(resume().next(2)).toEqual(['start', 'COMPACTED']);
 });

@@ -13,6 +13,7 @@ import { WORK } from '../budget/budget.ts';
 import { type Span, TYPE } from '../commands/collection.ts';
 import { DATABASES } from '../types.ts';
 import { CHANGE, type ChangedKey, type ChangeLane } from './change-lane.ts';
+import { describeUnread } from './cold/reported.ts';
 import { renewStub } from './cold/stubs.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
@@ -49,14 +50,14 @@ const NO_KEY: ChangedKey = { key: new Uint8Array(0), keyAt: 0, keyBytes: 0 };
 const REMOVED = { key: NO_KEY.key, keyAt: 0, keyBytes: 0 };
 
 /** Stores the record described by `scratch.write` in the slot located last. */
-export function storeRecord(state: StoreState, reportsValue = true): void {
+export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
   const { valueBytes } = write;
   const units = recordUnits(write.keyBytes, valueBytes, write.deadline !== NO_DEADLINE);
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
-  reportWrite(state, reportsValue);
+  reportWrite(state);
   state.hooks.uses?.written(state);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
@@ -137,16 +138,13 @@ export function storeEdited(
   }
 }
 
-/** Like `storeRecord`, for a key that has only a new expiry. A cold value stays in its file, and no report has the value. */
+/** Like `storeRecord`, for a cold key that has only a new expiry. Its value stays in its file. */
 export function storeExpiry(state: StoreState, key: DraftKey): void {
-  if (key.isCold && key.isInSlab) {
-    state.budget.spent += WORK.KEY + key.keyBytes;
-    reportWrite(state, false);
-    state.hooks.uses?.written(state);
-    savePreimage(state);
-    renewStub(state.table, key);
-  } else if (key.origin === null) storeRecord(state, false);
-  else storeEdited(state, state.table.address, null);
+  state.budget.spent += WORK.KEY + key.keyBytes;
+  reportWrite(state, key.isUnread && state.history !== null ? describeUnread(state) : TYPE.STRING);
+  state.hooks.uses?.written(state);
+  savePreimage(state);
+  renewStub(state.table, key);
 }
 
 /** Takes the record located last out of its table, and reports no change. Returns its address. */

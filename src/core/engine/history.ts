@@ -25,6 +25,8 @@ import type { RecordWrite } from './table/record.ts';
 export const HISTORY_VALUE_BYTES_MAX = 4096;
 export const HISTORY_HEAD_BYTES = 18;
 export const NO_VALUE_BYTES = -1;
+/** As a record's TYPE: it has only the place of its string (cold/reported.ts). */
+export const COLD_STRING = 0xff;
 
 const CHUNKS_MIN = 16;
 const CHUNK_BYTES_MAX = 256 * 1024;
@@ -51,6 +53,8 @@ class Chunk {
 
 export class History {
   readonly bytesMax: number;
+  /** Its records go to other nodes, which cannot read this node's files. */
+  readonly isForOthers: boolean;
   /** The memory in use. One record that is larger than a chunk may exceed the limit. */
   bytes = 0;
   start = 0;
@@ -69,8 +73,9 @@ export class History {
   #open = new Chunk(0);
   #group = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, isForOthers = false) {
     this.bytesMax = bytesMax;
+    this.isForOthers = isForOthers;
     this.#chunkBytes = Math.min(CHUNK_BYTES_MAX, Math.ceil(bytesMax / CHUNKS_MIN));
     this.#chunks = [this.#open];
   }
@@ -141,11 +146,15 @@ export class History {
     this.gaps++;
   }
 
-  put(database: number, written: Omit<RecordWrite, 'deadline'>, mayHaveValue = true): void {
+  put(
+    database: number,
+    written: Omit<RecordWrite, 'deadline'>,
+    stringType: number = TYPE.STRING,
+  ): void {
     if (database >= DATABASES) return;
     const { value, valueAt, valueBytes, isTyped } = written;
-    const hasValue = mayHaveValue && !isTyped && valueBytes <= HISTORY_VALUE_BYTES_MAX;
-    const first = headOf(CHANGE.SET, isTyped ? value[valueAt]! : TYPE.STRING, database);
+    const hasValue = !isTyped && valueBytes <= HISTORY_VALUE_BYTES_MAX;
+    const first = headOf(CHANGE.SET, isTyped ? value[valueAt]! : stringType, database);
     const at = this.#add(first, written.revision, written, hasValue ? valueBytes : NO_VALUE_BYTES);
     const to = at + HISTORY_HEAD_BYTES + written.keyBytes;
     if (hasValue) copyBytes(this.#open.bytes, to, value, valueAt, valueBytes);

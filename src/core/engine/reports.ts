@@ -16,11 +16,11 @@ const isDraft = ({ scratch }: StoreState): boolean =>
   scratch.transaction.progress.phase === PHASE.COMMIT;
 
 /** `scratch.write` is about to be stored in the slot located last. */
-export function reportWrite(state: StoreState, hasValue = true): void {
+export function reportWrite(state: StoreState, stringType?: number): void {
   const { database } = state.table;
   const { write } = state.scratch;
   state.changes?.push(CHANGE.SET, write.revision, database, write);
-  state.history?.put(database, write, hasValue);
+  state.history?.put(database, write, stringType);
   if (state.notifier !== null && !isDraft(state)) notifyWrite(state, state.notifier);
 }
 

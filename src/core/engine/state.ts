@@ -319,7 +319,7 @@ interface DurableBatch {
 }
 
 /** With the default budget, a turn waits for at most 128 cold values, and reads about 4 MiB of them. */
-const WAIT_WORK = 32 * 1024;
+export const WAIT_WORK = 32 * 1024;
 
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
 const NO_SEED = { tableSeed: '0000000000000000', hasOwnSecrets: false };

@@ -84,7 +84,7 @@ export class Feeds {
     waiters: ChangeReaders,
   ) {
     this.history = new History(historyBytesMax);
-    this.recorder = new History(2 * Math.max(historyBytesMax, messageBytesMax));
+    this.recorder = new History(2 * Math.max(historyBytesMax, messageBytesMax), true);
     this.subscribers = subscribers;
     this.waiters = waiters;
   }

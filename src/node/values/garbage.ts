@@ -61,6 +61,8 @@ function* remove(replica: Replica, files: readonly ValueFile[]): Steps {
   const { cold } = replica.store.slab;
   replica.isRemoving = true;
   for (const file of files) {
+    // This keeps the events of watchers from opening it again.
+    file.bytes = 0;
     // A file that stays, or returns after a crash, is found dead at the next start.
     yield { kind: 'remove', file: file.name };
     if (file.isMarked)

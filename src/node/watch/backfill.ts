@@ -18,7 +18,7 @@ import type { Route } from '../route.ts';
 import { checkRights } from './delivery.ts';
 import { Interest } from './interest.ts';
 import { OUTCOME, type Page, Pages } from './pages.ts';
-import { endCompacted, endWatcher, pushEvents } from './pushes.ts';
+import { coldStringOf, endCompacted, endWatcher, pushEvents } from './pushes.ts';
 import { RemoteSearch } from './remote-search.ts';
 import type { Trail } from './trail.ts';
 import type { WatchView } from './view.ts';
@@ -191,8 +191,10 @@ function answerForEvents(node: WatchView, route: Route, from: Member, body: Uint
   const end = history.seekEnd(only(through));
   const out = new RespWriter();
   out.isResp3 = true;
-  const input = { record, end, out, through, trail: null, turnWorkMax: node.config.turnWorkMax };
+  const [{ turnWorkMax }, readCold] = [node.config, () => coldStringOf(node)];
+  const input = { record, end, out, through, trail: null, readCold, turnWorkMax };
   const batch = new Interest(scope, route.id).read(input, start, only(after));
+  if (batch === null) return reply(OUTCOME.COMPACTED, 0, 0, 0, NOTHING);
   node.watch.ownReads += batch.reads;
   const outcome = !batch.isWhole
     ? OUTCOME.INSIDE_REVISION

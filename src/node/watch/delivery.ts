@@ -11,7 +11,14 @@ import { CHANGE } from '../../core/engine/change-lane.ts';
 import { allowsScope } from '../../core/protocol/resp/watching.ts';
 import { reportedAge } from '../feeds/progress.ts';
 import type { Outlet } from './outlets.ts';
-import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';
+import {
+  coldStringOf,
+  endCompacted,
+  endWatcher,
+  pushCursor,
+  pushEvents,
+  pushProgress,
+} from './pushes.ts';
 import { routesOf } from './scopes.ts';
 import type { Searched } from './search.ts';
 import { Trail } from './trail.ts';
@@ -83,6 +90,7 @@ function serve(node: WatchView, watcher: Watcher): number {
     watcher.position = interest.skip(history.start, history.end);
   }
   const work = watcher.position < history.end ? sendBatch(node, watcher) : 0;
+  if (watcher.hasEnded) return work;
   if (watcher.position < history.end) {
     watchers.enqueue(watcher);
     return work;
@@ -103,10 +111,12 @@ function sendBatch(node: WatchView, watcher: Watcher): number {
     through: Number.POSITIVE_INFINITY,
     trail: watcher.trail,
     out,
+    readCold: () => coldStringOf(node),
     turnWorkMax: node.config.turnWorkMax,
   };
   const after = mayShare ? null : revisions;
   const batch = isShared ? interest.batch! : interest.read(source, position, after);
+  if (batch === null) return endCompacted(node, watcher);
   if (mayShare && !isShared && interest.count > 1) {
     interest.batch = batch;
     shared.push(interest);

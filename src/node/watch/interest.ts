@@ -4,9 +4,11 @@ import { placeOf } from '../../base/lists.ts';
 import { STORED_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { WORK } from '../../core/budget/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
+import { TYPE } from '../../core/commands/collection.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
 import { CHANGE } from '../../core/engine/change-lane.ts';
-import { type HistoryReader, NO_VALUE_BYTES } from '../../core/engine/history.ts';
+import { COLD_STRING, type HistoryReader, NO_VALUE_BYTES } from '../../core/engine/history.ts';
+import { WAIT_WORK } from '../../core/engine/state.ts';
 import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { matchesKey, type Named } from './name-index.ts';
 import type { Trail } from './trail.ts';
@@ -51,6 +53,8 @@ export interface Source {
   /** The batch follows it, and ends when it needs a search. */
   readonly trail: Trail | null;
   readonly out: RespWriter;
+  /** The value for a record of the type COLD_STRING, as `coldStringOf` returns it. */
+  readonly readCold: () => Uint8Array | null | 'gone';
   readonly turnWorkMax: number;
 }
 
@@ -105,33 +109,41 @@ export class Interest implements Named {
       : position;
   }
 
-  /** Leaves out the changes through the revisions in `after`. */
-  read(source: Source, from: number, after: readonly number[] | null): Batch {
+  /** Leaves out the changes through the revisions in `after`. Null: a value is gone, and the history with it. */
+  read(source: Source, from: number, after: readonly number[] | null): Batch | null {
     const { record, end, through, trail, out, turnWorkMax } = source;
     const [bytesMax, workMax] = [turnWorkMax / BATCH_BYTES_SHARE, turnWorkMax / BATCH_WORK_SHARE];
     const isKnown = this.knows(from);
     let rank = isKnown ? placeOf(this.#matches, from) : 0;
     let [to, count, group, revision, reads, isWhole] = [from, 0, 0, 0, 0, true];
+    let [work, waits] = [0, 0];
     while (to < end) {
       record.read(to);
       const isSame = count > 0 && record.revision === revision && record.group === group;
-      const isFull = out.mark >= bytesMax || reads * RECORD_WORK >= workMax;
+      const isFull = out.mark >= bytesMax || work >= workMax;
       if (!isSame && (isFull || trail?.needsSearch === true)) break;
       reads++;
+      work += RECORD_WORK;
       const isNew = after === null || record.revision > after[record.group]!;
       const isOwn = isNew && record.revision <= through && (isKnown || this.#covers(record));
       trail?.count(isOwn);
       if (isOwn) {
-        isWhole = !isSame || out.mark < 4 * bytesMax;
+        isWhole = !isSame || (out.mark < 4 * bytesMax && waits * WAIT_WORK < turnWorkMax);
         if (!isWhole || (count > 0 && record.group !== group)) break;
-        this.#write(record, out);
+        const value = record.type === COLD_STRING && this.hasValues ? source.readCold() : null;
+        if (value === 'gone') {
+          out.arena.take();
+          return null;
+        }
+        if (value !== null) [work, waits] = [work + WAIT_WORK, waits + 1];
+        this.#write(record, out, value);
         count++;
         group = record.group;
         revision = record.revision;
       }
       to = isKnown ? (this.#matches[++rank] ?? end) : (trail?.skip(record.next) ?? record.next);
     }
-    const work = reads * RECORD_WORK + 2 * out.mark;
+    work += 2 * out.mark;
     const bytes = out.arena.take();
     return { from, to, count, bytes, group, revision, isWhole, work, reads, frame: null };
   }
@@ -145,13 +157,15 @@ export class Interest implements Named {
     return record.kind === CHANGE.FLUSH || matchesKey(this, record);
   }
 
-  #write(record: HistoryReader, out: RespWriter): void {
+  #write(record: HistoryReader, out: RespWriter, coldValue: Uint8Array | null): void {
     const { kind, bytes, keyAt, keyBytes, valueBytes } = record;
+    const isCold = record.type === COLD_STRING;
     out.raw(HEADS[kind]!);
     out.integer(record.revision);
     out.bulk(bytes, keyAt, keyBytes);
-    out.raw(kind === CHANGE.SET ? TYPES[record.type]! : '_\r\n');
-    if (valueBytes === NO_VALUE_BYTES || !this.hasValues) out.raw('_\r\n');
+    out.raw(kind === CHANGE.SET ? TYPES[isCold ? TYPE.STRING : record.type]! : '_\r\n');
+    if (coldValue !== null) out.bulk(coldValue, 0, coldValue.length);
+    else if (isCold || valueBytes === NO_VALUE_BYTES || !this.hasValues) out.raw('_\r\n');
     else out.bulk(bytes, keyAt + keyBytes, valueBytes);
   }
 }

@@ -2,8 +2,11 @@
  * The pushes of a watch (docs/internals/protocol/watch.md). Each function returns the work of
  * sending it.
  */
+import { getU32 } from '../../base/bytes.ts';
 import { errorRow } from '../../base/errors.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
+import { LOST_FILE } from '../../core/engine/cold/file-format.ts';
+import { readReported } from '../../core/engine/cold/reported.ts';
 import { cursorText } from '../../core/protocol/resp/watching.ts';
 import type { Batch } from './interest.ts';
 import type { EndCode } from './state.ts';
@@ -65,6 +68,19 @@ function frameOf(node: WatchView, batch: Events, revisions: readonly number[]): 
   out.array(batch.count);
   out.copy(batch.bytes, 0, batch.bytes.length);
   return out.arena.take();
+}
+
+/**
+ * Reads the string whose place the current record has. Null: the cluster has lost it. If this node no longer
+ * has it, the history begins after that record from now on.
+ */
+export function coldStringOf({ routes, watch: { history, record } }: WatchView) {
+  const { bytes, keyAt, keyBytes, group, revision } = record;
+  const [place, store] = [bytes.subarray(keyAt + keyBytes), routes[group]?.replica?.store];
+  if (getU32(place, 0) === LOST_FILE) return null;
+  const value = store && readReported(store, record, place);
+  if (!value) history.floors[group] = Math.max(history.floors[group]!, revision);
+  return value ?? 'gone';
 }
 
 /** Removes the watcher too. */

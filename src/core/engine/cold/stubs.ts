@@ -45,7 +45,7 @@ interface Value {
 }
 
 /**
- * Whether a change of the key's expiry does without its value. Watchers get a short string with that change,
+ * Whether a change of the key's expiry does without its value. A short string normally stays in memory,
  * and the value of a hash whose fields have deadlines holds the key's deadline too.
  */
 export const expiresWithoutValue = (level: number, key: Value): boolean =>

@@ -126,7 +126,7 @@ function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
   return origin !== key;
 }
 
-/** Whether the key has only a new expiry, which a stub can take and which watchers get without the value. */
+/** Whether the key has only a new expiry, which a stub can take. */
 const keepsValue = ({ table }: StoreState, key: DraftKey): boolean =>
   key.hasOnlyNewDeadline && expiresWithoutValue(table.level, key);
 
@@ -178,7 +178,7 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   }
   if (isStored && key.wasExpired) noteExpired(state, key);
   describeWrite(state, key);
-  if (key.hasOnlyNewDeadline && keepsValue(state, key)) storeExpiry(state, key);
+  if (key.isCold && key.isInSlab && keepsValue(state, key)) storeExpiry(state, key);
   else if (key.origin === null) storeRecord(state);
   else if (key.origin === key) storeEdited(state, state.table.address, key.edits);
   else {

@@ -178,3 +178,19 @@ test('an increment refuses a cold string without reading it', () => {
     0,
   ]);
 });
+
+test('a request with a new expiry counts the same work for a cold value as for a hot one', () => {
+  const hot = Replica.formed({ featureLevel: FEATURE_LEVEL_MAX });
+  reply(hot, ...FILL);
+  const { replica } = filled();
+  for (const key of KEYS) {
+    // Only the work before the commit is a script's fuel, so the last command makes both commits alike.
+    const request = call(`EXPIRE ${key} 99`, `DUMP ${key}`, `PERSIST ${key}`, `DEL ${key}`);
+    const [expected, actual] = [hot, replica].map((it) => {
+      it.state.budget.spent = 0;
+      it.one(request);
+      return it.state.budget.spent;
+    });
+    expect([actual, actual! > 0], key).toEqual([expected, true]);
+  }
+});

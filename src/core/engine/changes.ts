@@ -140,11 +140,13 @@ export function storeEdited(
 
 /** Like `storeRecord`, for a cold key that has only a new expiry. Its value stays in its file. */
 export function storeExpiry(state: StoreState, key: DraftKey): void {
+  const { table, history, scratch } = state;
   state.budget.spent += WORK.KEY + key.keyBytes;
-  reportWrite(state, key.isUnread && state.history !== null ? describeUnread(state) : TYPE.STRING);
+  const isNoted = key.isUnread && history !== null;
+  reportWrite(state, isNoted ? describeUnread(table, scratch.write, history) : TYPE.STRING);
   state.hooks.uses?.written(state);
   savePreimage(state);
-  renewStub(state.table, key);
+  renewStub(table, key);
 }
 
 /** Takes the record located last out of its table, and reports no change. Returns its address. */

@@ -5,27 +5,32 @@
 import { getU32, putU32 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { TYPE } from '../../commands/collection.ts';
-import { COLD_STRING, HISTORY_VALUE_BYTES_MAX } from '../history.ts';
-import type { StoreState } from '../state.ts';
+import { COLD_STRING, HISTORY_VALUE_BYTES_MAX, type History } from '../history.ts';
 import { recordAt } from '../stored-records.ts';
 import {
   fileOfStub,
   HEAD_ONLY,
+  newRecordView,
   offsetOfStub,
   type RecordView,
+  type RecordWrite,
   readRecord,
 } from '../table/record.ts';
+import type { Table } from '../table/table.ts';
+import type { Tables } from '../totals.ts';
 import { keyOffsetOf } from './file-format.ts';
 import type { KeyName } from './value-id.ts';
 import { type ColdValues, READ_ATTEMPTS } from './values.ts';
 
-/** Puts the place of the string located last into `scratch.write`, or the string itself for other nodes. Returns its type for the history. */
-export function describeUnread(state: StoreState): number {
-  const [{ slab, table }, { cold }, { write, record }] = [state, state.slab, state.scratch];
+type Store = Tables & Pick<Table, 'slab'>;
+
+/** Puts the place of the string located last into `write`, or the string itself for other nodes. Returns its type for the history. */
+export function describeUnread({ slab, address }: Table, write: RecordWrite, history: History) {
   if (write.isTyped || write.valueBytes > HISTORY_VALUE_BYTES_MAX) return TYPE.STRING;
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
+  const [{ cold }, record] = [slab, newRecordView()];
+  readRecord(slab.bytesAt(address), slab.offsetAt(address), record, HEAD_ONLY);
   const place = placeOf(record);
-  const value = state.history!.isForOthers ? readAt(cold, place) : null;
+  const value = history.isForOthers ? readAt(cold, place) : null;
   if (value !== null) cold.onRead?.(value.length, true);
   write.value = value ?? place;
   [write.valueAt, write.valueBytes] = [0, write.value.length];
@@ -33,7 +38,7 @@ export function describeUnread(state: StoreState): number {
 }
 
 /** Reads the string from its place, or else from its key. Null: the file is gone or damaged, and the key does not help. */
-export function readReported(state: StoreState, { database, key }: KeyName, place: Uint8Array) {
+export function readReported(state: Store, { database, key }: KeyName, place: Uint8Array) {
   const value = readAt(state.slab.cold, place);
   const record = value === null ? recordAt(state, database, key, HEAD_ONLY) : null;
   if (record?.valueBytes !== getU32(place, 8) || record.valueCrc !== getU32(place, 12))

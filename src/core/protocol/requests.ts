@@ -36,12 +36,13 @@ import { MESSAGE_BYTES_MAX } from './http/limits.ts';
 import type { HttpState } from './http/state.ts';
 import { AccessControl, type Login } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
+import { COUNTED } from './resp/activity/counts.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
 import { Cursors } from './resp/cursors.ts';
 import { type Clients, NO_CLIENTS, NO_SERVER, type Server } from './resp/server.ts';
 import { Call } from './resp/state.ts';
 import { isCommandName } from './resp/table.ts';
-import { commandRow, FIELD, FLAG } from './wire.ts';
+import { commandRow, FIELD, FLAG, REQUEST } from './wire.ts';
 
 const ROWS_FIRST = 256;
 const COMMAND_BYTES_FIRST = 64 * 1024;
@@ -323,6 +324,17 @@ export class ProtocolOut {
 
   takesClients(): boolean {
     return !this.call.server.status().isCutOff;
+  }
+
+  /** Adds and charges the row of a PIECES ADD (upload.ts). It counts as no command of its client. */
+  pushPiece(connection: number, args: Arguments, reply: Reply): void {
+    const { frame, requests } = this;
+    frame.command = REQUEST.CALL;
+    frame.flags = 0;
+    requests.pushWords(connection, frame, args, null);
+    requests.setReply(reply);
+    requests.tag[requests.count - 1] = COUNTED.NONE;
+    this.charge();
   }
 
   /** Call it after each request, and after other input that was consumed. */

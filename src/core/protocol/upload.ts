@@ -24,8 +24,6 @@ import {
 import type { Reply } from '../commands/replies.ts';
 import type { Command } from '../commands/row.ts';
 import { appendGather, emptyGather, gatherUpTo, largeBytes, newGather } from './gather.ts';
-import type { ProtocolOut } from './requests.ts';
-import { REQUEST } from './wire.ts';
 
 /** With a low `piece-threshold`, a word still has no more pieces than this, unless each is full. */
 const PIECES_PER_WORD = 8;
@@ -38,6 +36,11 @@ export interface Stager {
   groupOf(command: Command<unknown>, args: Arguments, isAlone: boolean): number | null;
   /** Sends a payload of commands behind the connection's earlier requests. Nobody gets its result. */
   sendErrand(connection: number, group: number, payload: Uint8Array): void;
+}
+
+/** The protocol's outbox, as far as uploads use it. */
+export interface PieceOut {
+  pushPiece(connection: number, args: Arguments, reply: Reply): void;
 }
 
 export interface StagedWord {
@@ -91,7 +94,7 @@ export class Upload {
   }
 
   /** `threshold` is the setting `piece-threshold`. All bytes of the word must follow before the next one begins. */
-  beginWord(out: ProtocolOut, { command, word, bytes, isString }: StagedWord, threshold: number) {
+  beginWord(out: PieceOut, { command, word, bytes, isString }: StagedWord, threshold: number) {
     if (isString || this.#part !== SHARED_PART) this.#send(out);
     this.#part = isString ? ++this.#upload[UPLOAD.LAST_PART]! : SHARED_PART;
     this.#offset = isString ? 0 : this.sharedBytes;
@@ -106,7 +109,7 @@ export class Upload {
   }
 
   /** Takes the word's next bytes, at most `room`. */
-  add(out: ProtocolOut, bytes: Uint8Array): void {
+  add(out: PieceOut, bytes: Uint8Array): void {
     if (bytes.length === 0 || this.failure !== null) return;
     if (this.#piece.used === 0) this.#beginPiece();
     const full = this.#pieceAt + this.#pieceBytes;
@@ -116,7 +119,7 @@ export class Upload {
   }
 
   /** Call it after each command. */
-  flush(out: ProtocolOut): void {
+  flush(out: PieceOut): void {
     this.#send(out);
     emptyGather(this.#piece);
   }
@@ -143,19 +146,13 @@ export class Upload {
     this.#pieceAt = this.#piece.used;
   }
 
-  #send(out: ProtocolOut): void {
-    const { frame, requests } = out;
+  #send(out: PieceOut): void {
     const [piece, args] = [this.#piece, this.#args];
     if (piece.used > 0 && this.failure === null) {
       args.use(piece.bytes);
       args.push(this.#pieceAt, piece.used - this.#pieceAt);
-      frame.command = REQUEST.CALL;
-      frame.flags = 0;
-      requests.pushWords(this.#connection, frame, args, null);
+      out.pushPiece(this.#connection, args, this.pieceReply);
       args.use(new Uint8Array(0));
-      requests.setReply(this.pieceReply);
-      requests.tag[requests.count - 1] = 0;
-      out.charge();
     }
     piece.used = 0;
   }

@@ -16,11 +16,10 @@ import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
 import { stringBytesMaxOf, valueBytesMaxOf } from '../../settings.ts';
 import { type Settings, VALUE_BYTES_MAX } from '../../types.ts';
 import { appendGather, newGather } from '../gather.ts';
-import type { ProtocolOut } from '../requests.ts';
 import { Uploads } from '../upload.ts';
 import { type AnyCommand, refuse } from './local.ts';
 import { COMMAND_BYTES_MAX } from './parser.ts';
-import type { Call, RespState } from './state.ts';
+import type { ArrivingCommand, Call, LongOut, RespState } from './state.ts';
 import { findCommand } from './table.ts';
 
 /** A shorter word would take no less room in the last entry if it were staged. */
@@ -47,7 +46,7 @@ type Role = 'kept' | 'string' | 'value' | 'name';
 const tooLarge = (code: ErrorCode, detail: string): Reply =>
   error(withDetail(failureText(code), detail));
 
-export class LongCommand {
+export class LongCommand implements ArrivingCommand {
   readonly #count: number;
   readonly #settings: Pick<Settings, 'named' | 'featureLevel'>;
   readonly #kept = newGather();
@@ -66,7 +65,7 @@ export class LongCommand {
   }
 
   /** Returns the refusal of the command, or null. */
-  beginWord(state: RespState, out: ProtocolOut, bytes: number): Reply | null {
+  beginWord(state: RespState, out: LongOut, bytes: number): Reply | null {
     if (this.#count > COMMAND_WORDS_MAX)
       return tooLarge('TRANSACTION_TOO_LARGE', `a command may have ${COMMAND_WORDS_MAX} words`);
     const { pieceThreshold, protoMaxBulkLen } = this.#settings.named;
@@ -105,13 +104,13 @@ export class LongCommand {
     return this.#isStaging ? upload!.room : null;
   }
 
-  add(state: RespState, out: ProtocolOut, bytes: Uint8Array): void {
+  add(state: RespState, out: LongOut, bytes: Uint8Array): void {
     if (this.#isStaging) state.upload!.add(out, bytes);
     else appendGather(this.#kept, bytes);
   }
 
   /** Sends the last piece, and puts the words into `out.call.args`. */
-  end(state: RespState, out: ProtocolOut): void {
+  end(state: RespState, out: LongOut): void {
     state.upload?.flush(out);
     this.#copyWords(out.call.args);
   }

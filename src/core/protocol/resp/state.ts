@@ -16,11 +16,10 @@ import { USUAL_NAMED } from '../../named-settings.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';
 import type { AccessControl, Login } from '../logins.ts';
-import type { Upload, Uploads } from '../upload.ts';
+import type { PieceOut, Upload, Uploads } from '../upload.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
 import type { Cursors } from './cursors.ts';
-import type { LongCommand } from './long-command.ts';
 import type { LongExec } from './long-exec.ts';
 import { Parser } from './parser.ts';
 import type { Subscriptions } from './pubsub.ts';
@@ -69,6 +68,17 @@ export interface Queue {
   /** A command was rejected, so EXEC fails. */
   isAborted: boolean;
 }
+
+/** A long command whose words are arriving. long-command.ts describes its methods. */
+export interface ArrivingCommand {
+  readonly heldBytes: number;
+  beginWord(state: RespState, out: LongOut, bytes: number): Reply | null;
+  roomIn(state: RespState): number | null;
+  add(state: RespState, out: LongOut, bytes: Uint8Array): void;
+  end(state: RespState, out: LongOut): void;
+}
+
+export type LongOut = PieceOut & { readonly call: Call };
 
 export interface Watch {
   /** By database and key, with one character for the number and for each byte. */
@@ -137,7 +147,7 @@ export function newRespState(login: Login, now: number) {
     /** The command that CLIENT PAUSE holds. The flow is blocked until the pause ends. */
     postponed: null as Arguments | null,
     /** The long command that is arriving, and the staged words of its request. A transaction is one request. */
-    long: null as LongCommand | null,
+    long: null as ArrivingCommand | null,
     upload: null as Upload | null,
     /** Null until the connection has staged a word. */
     uploads: null as Uploads | null,

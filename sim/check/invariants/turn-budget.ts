@@ -17,6 +17,7 @@ import { isResumable } from '../../../src/core/protocol/state.ts';
 import { bytesBetween, lastIndex } from '../../../src/core/raft/log.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { awaitsRepair, awaitsSpill } from '../../../src/node/apply.ts';
+import { PRESSURE } from '../../../src/node/clients/intake.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import type { NodeState } from '../../../src/node/state.ts';
@@ -121,6 +122,8 @@ function checkWaiting(node: NodeState): void {
   if (pausedJob !== null && !awaitsDisk && nodeDeadline(node) > now) {
     violate('liveness', `node ${config.id} sleeps with a paused job`);
   }
+  // All clients wait while unsent replies are far above the node's limit.
+  const isFull = connections.intake.pressure === PRESSURE.ALL_WAIT;
   const most = Math.ceil(config.limits.openWorkMax / WORK.KEY);
   for (const { slots, protocol, unsent, isThrottled, isClosing } of connections.all()) {
     // The refusal of a partial request needs no credit.
@@ -128,7 +131,7 @@ function checkWaiting(node: NodeState): void {
       violate('turn-budget', `node ${config.id} runs ${slots.pending} requests of one client`);
     }
     const isAnswering = slots.pending > 0 || (protocol.http?.openWork ?? 0) > 0;
-    const mayWait = isAnswering || unsent > 0 || isThrottled || isClosing;
+    const mayWait = isAnswering || unsent > 0 || isThrottled || isClosing || isFull;
     if (mayWait || !isResumable(protocol) || connections.intake.hasQueue) continue;
     violate('liveness', `node ${config.id} leaves the input of an idle client unparsed`);
   }

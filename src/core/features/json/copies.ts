@@ -7,7 +7,7 @@ import { type Collection, type Span, spanOf, viewOf } from '../../commands/colle
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { WholeType } from '../data-type.ts';
 import { JSON_DOCUMENT, storeText, textOf } from './document.ts';
-import { JsonMeter } from './meter.ts';
+import { JsonMeter } from './limits.ts';
 import { compactText } from './parse.ts';
 import { convertPayload, READERS, TEXT_ID } from './rdb.ts';
 import { whyRounded } from './rounding.ts';

@@ -9,8 +9,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { refuse } from '../../budget/refusal.ts';
 import { EMPTY, type Span } from '../../commands/collection.ts';
-import { DEPTH_MAX, EDITS_MAX, TOO_DEEP, tooLarge } from './limits.ts';
-import { bytesMaxOf } from './meter.ts';
+import { bytesMaxOf, DEPTH_MAX, EDITS_MAX, TOO_DEEP, tooLarge } from './limits.ts';
 import { COMMA, OPEN_ARRAY, OPEN_OBJECT, TextBuffer } from './text.ts';
 import { type JsonTree, type Node, ROOT, treeOf } from './tree.ts';
 

@@ -5,8 +5,8 @@ import type { Meter } from '../../budget/meter.ts';
 import { orRefusal } from '../../budget/refusal.ts';
 import { copyOf, type Span } from '../../commands/collection.ts';
 import { Compactor } from './compactor.ts';
+import { bytesMaxOf } from './limits.ts';
 import { Members } from './members.ts';
-import { bytesMaxOf } from './meter.ts';
 import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, TextBuffer } from './text.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';
 

@@ -12,8 +12,7 @@ import type { Job } from '../../budget/job.ts';
 import type { Meter } from '../../budget/meter.ts';
 import { refuse } from '../../budget/refusal.ts';
 import { type Span, spanOf } from '../../commands/collection.ts';
-import { tooLarge } from './limits.ts';
-import { bytesMaxOf } from './meter.ts';
+import { bytesMaxOf, tooLarge } from './limits.ts';
 
 export const QUOTE = 0x22;
 export const BACKSLASH = 0x5c;

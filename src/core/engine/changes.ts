@@ -21,6 +21,7 @@ import { newTable } from './databases.ts';
 import { removalId } from './removals.ts';
 import { isReporting, reportRemoval, reportWrite } from './reports.ts';
 import type { Session } from './sessions/sessions.ts';
+import { dropFullSnapshot, saveLocated } from './snapshot/preimages.ts';
 import type { StoreState } from './state.ts';
 import { TableIterator } from './table/iterator.ts';
 import { allocateRecord, editRecord } from './table/large-records.ts';
@@ -311,23 +312,4 @@ export function savePreimageOf(state: StoreState, table: Table, key: HashedKey):
   table.locateHashed(key);
   state.hooks.recordChanging?.(state, table);
   state.budget.spent += 2 * saveLocated(state, table);
-}
-
-/** Gives a running snapshot the record that the table located last. Returns the bytes that adds. */
-export function saveLocated(state: StoreState, table: Table): number {
-  const { snapshot, slab } = state;
-  if (snapshot === null || !snapshot.sources.includes(table)) return 0;
-  const { record } = state.scratch;
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record, HEAD_ONLY);
-  const { pendingBytes } = snapshot;
-  snapshot.saveRecord(record, table);
-  dropFullSnapshot(state);
-  return snapshot.pendingBytes - pendingBytes;
-}
-
-/** Abandons a snapshot whose buffer is full, because apply never waits for one. */
-function dropFullSnapshot(state: StoreState): void {
-  if (state.snapshot === null || !state.snapshot.isFull) return;
-  state.snapshot = null;
-  state.snapshotAbandoned = true;
 }

@@ -9,7 +9,7 @@
 import { getU32BE } from '../../base/bytes.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
-import type { Loss } from '../../core/engine/moments/moment.ts';
+import type { Loss } from '../../core/engine/moments/keeper.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import type { NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';

@@ -5,11 +5,8 @@
  * 2. Another node asks for the bytes from an offset on. The last answer is kept, because it may be lost.
  * 3. A result may never reach its client. So a read ends if nobody has taken it or asked for it for a while.
  */
-import {
-  mayBeRepaired,
-  type StreamedRead,
-  type StubAhead,
-} from '../../core/engine/moments/streamed-read.ts';
+import type { AdoptedRead, StubAhead } from '../../core/engine/moments/keeper.ts';
+import { mayBeRepaired } from '../../core/engine/moments/streamed-read.ts';
 import { FORWARD_TYPE } from '../../core/forward/codec.ts';
 import type { Member } from '../../core/types.ts';
 import type { ReplySource } from '../clients/outlets.ts';
@@ -25,7 +22,7 @@ const PIECE_BYTES_MAX = 1024 * 1024;
 const NONE = new Uint8Array(0);
 
 /** Takes over a read that a store has opened, and returns its handle. */
-export function serveRead(node: StreamingView, read: StreamedRead): Uint8Array {
+export function serveRead(node: StreamingView, read: AdoptedRead): Uint8Array {
   const { streamed, self, nonce } = node;
   streamed.lastNumber = (streamed.lastNumber + 1) >>> 0;
   const number = streamed.lastNumber;
@@ -40,7 +37,7 @@ export class ServedRead implements ReplySource {
   /** The node whose question for the next piece is unanswered. */
   asker: Member | null = null;
   readonly #node: StreamingView;
-  readonly #read: StreamedRead;
+  readonly #read: AdoptedRead;
   readonly #number: number;
   /** The next slice's cold values, and their reads, for which that slice waits until `#awaitedUntil`. */
   #stubs: readonly StubAhead[] = [];
@@ -51,7 +48,7 @@ export class ServedRead implements ReplySource {
   #offset = 0;
   #rest: Uint8Array = NONE;
 
-  constructor(node: StreamingView, read: StreamedRead, number: number) {
+  constructor(node: StreamingView, read: AdoptedRead, number: number) {
     this.#node = node;
     this.#read = read;
     this.#number = number;

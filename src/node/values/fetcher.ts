@@ -23,7 +23,7 @@ import { hasTrees, needsNoValue } from '../../core/engine/cold/hot-requests.ts';
 import { expiresWithoutValue } from '../../core/engine/cold/stubs.ts';
 import type { KeyName } from '../../core/engine/cold/value-id.ts';
 import { type Damage, holdsValue, idOfPlace } from '../../core/engine/cold/values.ts';
-import type { StubAhead } from '../../core/engine/moments/streamed-read.ts';
+import type { StubAhead } from '../../core/engine/moments/keeper.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import {
   fileOfStub,

@@ -5,22 +5,56 @@
  * its moment, and if there is none, the reader whose moment keeps the most.
  */
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
-import { TYPE } from '../../commands/collection.ts';
+import { type Span, TYPE } from '../../commands/collection.ts';
 import { type Events, renewHooks } from '../hooks.ts';
 import type { StoreState } from '../state.ts';
 import { HEAD_ONLY, newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
-import type { Loss, Moment } from './moment.ts';
-import type { StreamedRead } from './streamed-read.ts';
 
 /** A store has at most so many. A further long reply is built in one piece, as inside MULTI. */
 const MOMENTS_MAX = 1024;
 
+/** Why a moment has ended before its read: its copies have reached their bound, or its data is gone. */
+export type Loss = 'outdated' | 'lost';
+
+export interface MomentReader {
+  /** It begins again by itself, so it is the first to lose its moment. */
+  readonly canRestart: boolean;
+  /** False: it reads no tree, so its moment keeps no pages. */
+  readonly readsPages: boolean;
+  /** Whether it may still read this key. A name has one character for each byte, and `type` is a TYPE. */
+  covers(database: number, name: string, type: number): boolean;
+  /** The keys of this database that it must still read after a flush. */
+  namesIn(database: number): Iterable<string>;
+  lose(loss: Loss): void;
+}
+
+/** What the keeper uses of a moment. moment.ts describes the members. */
+interface KeptMoment {
+  readonly reader: MomentReader;
+  readonly keptBytes: number;
+  readonly files: ReadonlySet<number>;
+  keepPage(address: number): void;
+  keepKey(database: number, name: string, address: number): void;
+}
+
+/** Finds a record where it is now. Its database is null if only the moment has it. */
+export type StubAhead = () => { readonly record: Span; readonly database: number | null };
+
+/** What the store's owner uses of a streamed read. streamed-read.ts describes the members. */
+export interface AdoptedRead extends Pick<MomentReader, 'lose'> {
+  readonly state: 'open' | 'done' | Loss;
+  readonly store: StoreState;
+  readonly awaitsRepair: boolean;
+  next(work: number): Uint8Array;
+  stubsAhead(): StubAhead[];
+}
+
 export class MomentKeeper {
   /** The oldest first. */
-  all: readonly Moment[] = [];
+  all: readonly KeptMoment[] = [];
   /** The store's owner takes over a read, and returns the handle for its result. Null: no reply is streamed. */
-  adopt: ((read: StreamedRead) => Uint8Array) | null = null;
+  adopt: ((read: AdoptedRead) => Uint8Array) | null = null;
   readonly #state: () => StoreState;
 
   constructor(state: () => StoreState) {
@@ -44,11 +78,11 @@ export class MomentKeeper {
     };
   }
 
-  add(moment: Moment): void {
+  add(moment: KeptMoment): void {
     this.#set([...this.all, moment]);
   }
 
-  remove(moment: Moment): void {
+  remove(moment: KeptMoment): void {
     this.#set(this.all.filter((other) => other !== moment));
   }
 
@@ -57,13 +91,13 @@ export class MomentKeeper {
     return this.all.some(({ files }) => files.has(number));
   }
 
-  #set(all: readonly Moment[]): void {
+  #set(all: readonly KeptMoment[]): void {
     const hadAny = this.all.length > 0;
     this.all = all;
     if (hadAny !== all.length > 0) renewHooks(this.#state());
   }
 
-  #lose(moment: Moment, loss: Loss): void {
+  #lose(moment: KeptMoment, loss: Loss): void {
     this.remove(moment);
     moment.reader.lose(loss);
   }

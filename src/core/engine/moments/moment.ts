@@ -26,6 +26,7 @@ import {
   recordRevision,
   unitsOfRecord,
 } from '../table/record.ts';
+import type { MomentReader } from './keeper.ts';
 
 /** Copies lie in chunks of this size, because allocating an array costs more than filling it. */
 const CHUNK_BYTES = 32 * 1024;
@@ -51,21 +52,6 @@ class Copies {
   rewind(): void {
     this.#used = 0;
   }
-}
-
-/** Why a moment has ended before its read: its copies have reached their bound, or its data is gone. */
-export type Loss = 'outdated' | 'lost';
-
-export interface MomentReader {
-  /** It begins again by itself, so it is the first to lose its moment. */
-  readonly canRestart: boolean;
-  /** False: it reads no tree, so its moment keeps no pages. */
-  readonly readsPages: boolean;
-  /** Whether it may still read this key. A name has one character for each byte, and `type` is a TYPE. */
-  covers(database: number, name: string, type: number): boolean;
-  /** The keys of this database that it must still read after a flush. */
-  namesIn(database: number): Iterable<string>;
-  lose(loss: Loss): void;
 }
 
 /** What cursors and drafts use of `Pages` while they only read. */

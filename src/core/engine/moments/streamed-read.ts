@@ -30,7 +30,7 @@ import type { StoreState } from '../state.ts';
 import { HEAD_ONLY } from '../table/record.ts';
 import type { DraftKey } from '../transactions/draft-key.ts';
 import { beginWords } from '../transactions/words.ts';
-import type { Loss, MomentReader } from './moment.ts';
+import type { AdoptedRead, Loss, MomentReader, StubAhead } from './keeper.ts';
 import { MomentView } from './view.ts';
 
 const NONE = EMPTY.source;
@@ -48,10 +48,7 @@ interface Named {
   readonly at: number;
 }
 
-/** Finds a record where it is now. Its database is null if only the moment has it. */
-export type StubAhead = () => { readonly record: Span; readonly database: number | null };
-
-export class StreamedRead implements MomentReader, Lender {
+export class StreamedRead implements AdoptedRead, MomentReader, Lender {
   state: 'open' | 'done' | Loss = 'open';
   readonly store: StoreState;
   readonly canRestart = false;

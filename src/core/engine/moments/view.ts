@@ -6,7 +6,8 @@ import type { Pages } from '../collections/page-table.ts';
 import { joinHooks } from '../hooks.ts';
 import type { StoreState } from '../state.ts';
 import { newTxContext, type TxContext } from '../transactions/context.ts';
-import { Moment, type MomentReader } from './moment.ts';
+import type { MomentReader } from './keeper.ts';
+import { Moment } from './moment.ts';
 
 export class MomentView {
   readonly moment: Moment;

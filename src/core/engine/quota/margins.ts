@@ -2,9 +2,11 @@
 
 import { SINCE } from '../../capabilities.ts';
 import { CATALOG, SCRIPTS } from '../../types.ts';
+import { isClosed } from '../fence.ts';
 import type { StoreState } from '../state.ts';
 import { logicalBytes } from '../totals.ts';
-import { marginOf } from './margin-size.ts';
+import type { Draft } from '../transactions/draft.ts';
+import { MARGIN_BYTES_MAX, MARGIN_SHARE, marginOf } from './margin-size.ts';
 
 /** A job's record may add twice its own bytes and this many, however full the group is. */
 export const RECORD_SLACK_BYTES = 16 * 1024;
@@ -45,4 +47,19 @@ export function countedBytes({ tables, hooks }: StoreState, limitBytes: number):
   let bytes = 0;
   for (let at = 0; at < tables.length; at++) bytes += tables[at]!.logicalBytes;
   return hooks.sideSpace === null ? bytes : bytes + hooks.sideSpace.correctionBytes(limitBytes);
+}
+
+/** What the draft may still add, with the margin of a request that drains a queue or copies a cluster. Negative: it has too much. */
+export function spareBytes(state: StoreState, draft: Draft, hasMargin: boolean): number {
+  const { addedBytes } = draft;
+  if (draft.copiesCluster)
+    return standbyRoomBytes(state) + exemptBytes(state, draft.derivedBytes) - addedBytes;
+  const { quotaBytes } = state.settings!;
+  // A restore or an importer must bring every key, so `maxmemory` does not limit it.
+  const isLifted = state.limitBytes < quotaBytes && isClosed(state);
+  const limitBytes = isLifted ? quotaBytes : state.limitBytes;
+  const margin = Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
+  // A node can only guess which writes are a worker's, so those leave room for pops and moves.
+  const allowed = hasMargin ? margin : draft.isAfterPop ? Math.floor(margin / 2) : 0;
+  return limitBytes + allowed - countedBytes(state, limitBytes) - addedBytes;
 }

@@ -27,6 +27,7 @@ import { RespWriter } from '../../commands/writer.ts';
 import { stringBytesMaxOf } from '../../settings.ts';
 import { CATALOG, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
+import { spareBytes } from '../quota/margins.ts';
 import { workOfLongValue } from '../quota/request-memory.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
 import { HEAD_ONLY, NO_DEADLINE } from '../table/record.ts';
@@ -46,7 +47,6 @@ import {
   writeAt,
   writeToBlocks,
 } from './draft-values.ts';
-import { spareBytes } from './margin.ts';
 import type { ReadKeys } from './read-keys.ts';
 
 const NONE = new Uint8Array(0);

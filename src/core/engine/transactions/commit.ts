@@ -20,6 +20,7 @@ import {
 import { expiresWithoutValue } from '../cold/stubs.ts';
 import { select } from '../databases.ts';
 import { fitsEasily, judgeDraft, WRITTEN_PAGES_MIN } from '../quota/ceilings.ts';
+import { spareBytes } from '../quota/margins.ts';
 import { removalId } from '../removals.ts';
 import { setSettings } from '../settings.ts';
 import type { StoreState } from '../state.ts';
@@ -27,7 +28,6 @@ import type { TxContext } from './context.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
 import { copyValue } from './draft-values.ts';
-import { spareBytes } from './margin.ts';
 
 const DISK_MARGIN_BYTES = 64 * 1024;
 

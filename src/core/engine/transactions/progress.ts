@@ -1,10 +1,11 @@
 /** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
 
 import type { Job } from '../../budget/job.ts';
+import type { Arguments } from '../../commands/arguments.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command } from '../../commands/row.ts';
 import type { DraftKey } from './draft-key.ts';
-import type { StagedWords } from './staged-words.ts';
+import type { ListReader } from './payload-reader.ts';
 
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, OPERATION: 3, DERIVE: 4 } as const;
 
@@ -22,6 +23,15 @@ export const RUN = {
   /** The derived data cannot take one of the request's keys. */
   DOCUMENT_TOO_LARGE: 7,
 } as const;
+
+/** The staged words of a request. staged-words.ts describes the members. */
+export interface Staged {
+  readonly buffer: Uint8Array;
+  gather(list: ListReader): 'done' | 'paused' | 'missing';
+  replace(args: Arguments): void;
+  stringAt(source: Uint8Array, at: number, bytes: number): DraftKey | null;
+  removeRest(): void;
+}
 
 export class Progress {
   phase: number = PHASE.IDLE;
@@ -60,7 +70,7 @@ export class Progress {
   /** The bytes of the request's condition SUBSCRIBERS. Null: it has none. */
   subscribers: Uint8Array | null = null;
   /** Null: the request has no condition STAGED. */
-  staged: StagedWords | null = null;
+  staged: Staged | null = null;
   readonly observed: DraftKey[] = [];
   /** Where the request's ticket starts, or 0, and whether the store holds its pop (`Pops` in roles.ts). */
   ticketAt = 0;

@@ -18,6 +18,7 @@ import { CATALOG } from '../../types.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
 import type { ListReader } from './payload-reader.ts';
+import type { Staged } from './progress.ts';
 
 /** The bytes of a part that are written or read between two pauses. */
 export const stepBytesOf = (part: Collection): number => 16 * blockBytesIn(part);
@@ -27,7 +28,7 @@ export function findPart(draft: Draft, upload: Uint8Array, part: number): DraftK
   return draft.find(name, 0, name.length, CATALOG);
 }
 
-export class StagedWords {
+export class StagedWords implements Staged {
   /** The words of all commands, back to back. A string that stays in its blocks has one byte here. */
   buffer = new Uint8Array(0);
   /** The parts of rule 3, by the offset of that byte. */

@@ -9,8 +9,8 @@ import { putU32, putU64 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
-import { saveLocated } from '../../engine/changes.ts';
 import { tableOf } from '../../engine/databases.ts';
+import { saveLocated } from '../../engine/snapshot/preimages.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { allocateRecord } from '../../engine/table/large-records.ts';
 import {

@@ -1,12 +1,8 @@
 /** One lone search that runs in slices on a moment of the store (engine/moments). */
 import type { CommandView } from '../../../command.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import {
-  ENTRY_BYTES,
-  type Moment,
-  type MomentReader,
-  momentOf,
-} from '../../../engine/moments/moment.ts';
+import type { MomentReader } from '../../../engine/moments/keeper.ts';
+import { ENTRY_BYTES, type Moment, momentOf } from '../../../engine/moments/moment.ts';
 import { MomentView } from '../../../engine/moments/view.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { hasPassed } from '../../../engine/table/record.ts';

@@ -348,15 +348,18 @@ export class Pages {
     }
     let address = this.addressOf(id);
     if (address === 0) return true;
-    const mark = (address & this.slab.blocks.unitMask) * UNIT_BYTES + CRC_AT;
-    if (this.slab.bytesAt(address)[mark + 3]! >= NEGATIVE) this.#clearStash(address);
+    let bytes = this.slab.bytesAt(address);
+    let at = this.slab.offsetAt(address);
+    if (bytes[at + CRC_AT + 3]! >= NEGATIVE) this.#clearStash(address);
     let size = PAGE_BYTES;
     if (this.areTrimmed && id !== META_ID) {
-      size = trimmedBytesOf(this.slab.bytesAt(address), this.pageAt(address));
-      if (size !== this.sizeAt(address)) address = this.#resize(address, size);
+      size = trimmedBytesOf(bytes, at + VALUE_AT);
+      if (size !== this.sizeAt(address)) {
+        address = this.#resize(address, size);
+        bytes = this.slab.bytesAt(address);
+        at = this.slab.offsetAt(address);
+      }
     }
-    const bytes = this.slab.bytesAt(address);
-    const at = this.slab.offsetAt(address);
     putU32(bytes, at + CRC_AT, crc32c(bytes, at + VALUE_AT, at + VALUE_AT + size));
     this.#table().joinDigest(address, id);
     this.#state.budget.spent += PAGE_BYTES;

@@ -80,10 +80,15 @@ describe('plain replies match the original protocol byte for byte', () => {
 });
 
 describe('every status', () => {
-  // These never reach a client of this protocol.
+  // These never reach a client of this protocol. An outlet replaces STREAMED by the reply that it names.
+  const internal = ['SKIPPED', 'EXPIRY_PENDING', 'POSTPONED', 'STREAMED', 'ETCD_ERROR'];
+  const codes: Record<string, string> = {
+    RESULTS_FULL: 'OVERLOADED',
+    PIECES_MISSING: 'UNAVAILABLE',
+  };
   const statuses = Object.entries(STATUS)
-    .filter(([name]) => !['SKIPPED', 'EXPIRY_PENDING', 'POSTPONED', 'ETCD_ERROR'].includes(name))
-    .map(([name, status]) => [name === 'RESULTS_FULL' ? 'OVERLOADED' : name, status] as const);
+    .filter(([name]) => !internal.includes(name))
+    .map(([name, status]) => [codes[name] ?? name, status] as const);
 
   test.each(statuses)('%s has a plain reply', (name, status) => {
     const reader = read(result({ status }, status === STATUS.VALUE ? 'v' : ''));

@@ -218,7 +218,7 @@ test('the reference knows every command on keys, and the workload sends it', () 
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter(
     (name) =>
-      !/^(ACL|AUDIT|CERTIFICATE|ETCDAUTH|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|EVICTION|SETTINGS|INDEX|REDELIVER) |^FUNCTION (OFFER|ADOPT)|^FT\./.test(
+      !/^(ACL|AUDIT|CERTIFICATE|ETCDAUTH|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|EVICTION|SETTINGS|INDEX|REDELIVER|PIECES) |^FUNCTION (OFFER|ADOPT)|^FT\./.test(
         name,
       ),
   );

@@ -104,7 +104,7 @@ func transactionCall(operation string, conditions int, steps []Command) *call {
 		}
 	}
 	if it.err == nil && len(it.payload) > transactionBytesMax {
-		it.err = notApplied("TRANSACTION_TOO_LARGE", "the request exceeds 16 MiB; split it")
+		it.err = notApplied("TRANSACTION_TOO_LARGE", "the request exceeds 528 MiB; split it")
 	}
 	return it
 }

@@ -214,7 +214,7 @@ func (c *Command) validate() *Error {
 	case len(c.key) > keyBytesMax:
 		return notApplied("KEY_TOO_LARGE", "the key exceeds 64 KiB; use a shorter one")
 	case max(len(c.value), len(c.condition.value)) > valueBytesMax:
-		return notApplied("VALUE_TOO_LARGE", "the value exceeds 8 MiB; split it over several keys")
+		return notApplied("VALUE_TOO_LARGE", "the value exceeds 512 MiB; split it over several keys")
 	}
 	return c.invalid
 }

@@ -46,6 +46,7 @@ type connection struct {
 	login       []string // The user and the password, until they are sent.
 	shaking     bool     // The TLS handshake has not ended.
 	welcomed    bool     // WELCOME has arrived, and the login has succeeded.
+	takesLong   bool     // WELCOME has granted long frames.
 	proven      bool     // It has ended a call.
 	// A large result came, and requests are still in flight. The node may be refusing them until it
 	// can free that result. A new request would free it, and then run ahead of them.
@@ -119,7 +120,7 @@ func (l *lane) step(now time.Time) {
 	case l.drain != nil || !l.pauseUntil.IsZero():
 	case l.conn == nil:
 		l.conn = &connection{address: l.route.target, shaking: l.options.TLS != nil}
-		l.conn.send(flight{command: cmdHello}, prefix{}, helloPayload(featureTyped|l.home<<homeShift, "apex-kv-go"), now)
+		l.conn.send(flight{command: cmdHello}, prefix{}, helloPayload(featureTyped|featureLongFrames|l.home<<homeShift, "apex-kv-go"), now)
 	case l.conn.welcomed:
 		l.askIfDue(now)
 		for len(l.waiting) > 0 && (l.waiting[0].ended || l.trySend(l.waiting[0], now)) {
@@ -141,6 +142,11 @@ func (l *lane) askIfDue(now time.Time) {
 // trySend reports false if the call must go on waiting.
 func (l *lane) trySend(c *call, now time.Time) bool {
 	conn := l.conn
+	if len(c.payload) > shortPayloadMax && !conn.takesLong {
+		c.lastError = notApplied("VALUE_TOO_LARGE", "the node is too old for values above 8 MiB; upgrade the cluster")
+		l.end(c, l.errorOf(c, "the call was refused"), now)
+		return true
+	}
 	busy := len(conn.flights) > 0
 	if busy && (!conn.proven || conn.defersAcknowledgement || len(conn.flights) >= window || conn.flightBytes+len(c.payload) > flightBytesMax) {
 		return false

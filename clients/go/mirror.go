@@ -202,10 +202,16 @@ func (m *Mirror) list(ctx context.Context) (map[string]Item, error) {
 		} else if err != nil {
 			return nil, err
 		}
+		var long []string
 		for _, it := range page.Items {
 			if it.Value != nil {
 				items[it.Key] = it
+			} else if it.Type == "string" {
+				long = append(long, it.Key)
 			}
+		}
+		if err := m.read(ctx, long, items); err != nil {
+			return nil, err
 		}
 		rest = page.Next
 	}

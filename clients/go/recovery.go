@@ -114,6 +114,7 @@ func (l *lane) onAnswer(f flight, r *reply, now time.Time) {
 		l.route.forwardFor = forwardMin
 	}
 	if r.kind == replyWelcome {
+		l.conn.takesLong = r.features&featureLongFrames != 0
 		l.route.members.noteGroups(int(r.value[0]), string(r.value[1:]))
 	}
 	switch {

@@ -77,7 +77,7 @@ func resultOf(status Status, revision uint64, value []byte) Result {
 	case 17:
 		return failed(notApplied("OUT_OF_RANGE", "the result is out of range; use a smaller number"))
 	case 24:
-		return failed(notApplied("VALUE_TOO_LARGE", "the value would exceed 8 MiB; split it over several keys"))
+		return failed(notApplied("VALUE_TOO_LARGE", "the value would exceed proto-max-bulk-len, which is at most 512 MiB; split it over several keys"))
 	case 27:
 		return failed(notApplied("NOT_A_FLOAT", "the value is not a number; set the key to one first"))
 	case 30:

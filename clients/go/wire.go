@@ -44,15 +44,18 @@ const (
 	flagSession  = 1
 	flagStale    = 2
 	flagRedirect = 4
-	featureTyped = 4
+
+	featureTyped      = 4
+	featureLongFrames = 8
 
 	databaseShift = 4 // The upper four bits of the flags are the database.
 	databaseMax   = 15
 
 	keyBytesMax         = 64 << 10
-	valueBytesMax       = 8 << 20
-	transactionBytesMax = 16<<20 - 64
-	replyBytesMax       = 64 << 20
+	valueBytesMax       = 512 << 20
+	transactionBytesMax = 528<<20 - 64 // The node checks all lower limits.
+	replyBytesMax       = 528 << 20
+	shortPayloadMax     = 64<<20 - 24 // A node without long frames closes the connection at a longer payload.
 )
 
 var (
@@ -106,6 +109,7 @@ type reply struct {
 	status     Status
 	seq        uint32
 	staleMs    uint32
+	features   uint32 // Those that WELCOME grants.
 	revision   uint64
 	value      []byte // Or a redirect's address, or the payload of METRICS.
 	failure    *Error
@@ -182,7 +186,9 @@ func (r *reply) decode(f *fields) bool {
 	case replyMetrics:
 		r.value = f.take(32)
 	case replyWelcome:
-		r.value = f.take(20)[1:2:2] // The number of groups, and then the ring's rules.
+		head := f.take(20)
+		r.features = be.Uint32(head[4:])
+		r.value = head[1:2:2] // The number of groups, and then the ring's rules.
 		if f.bytes(); len(f.rest) > 0 {
 			word := f.uint32() // With spread prefixes, the number is in the second lowest byte.
 			groups := byte(word | word>>8)

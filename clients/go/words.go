@@ -113,7 +113,7 @@ func wordsCall(database byte, commands ...[]string) *call {
 		}
 	}
 	if len(it.payload) > transactionBytesMax {
-		it.err = notApplied("TRANSACTION_TOO_LARGE", "the request exceeds 16 MiB; split it")
+		it.err = notApplied("TRANSACTION_TOO_LARGE", "the request exceeds 528 MiB; split it")
 	} else if len(commands[0]) > 1 {
 		it.keyHash = hashKey(commands[0][1]) // Most commands have their key there.
 	}

@@ -1,6 +1,6 @@
 /**
- * Transactions and their results as objects, for tests and the simulator. The layout is in
- * transaction.ts. These functions allocate, so the request path does not use them.
+ * Transactions and their results as objects, for tests, the simulator and long strings. The layout is in
+ * transaction.ts. These functions allocate, so short requests do not use them.
  */
 import { getU32BE, getU64BE, putU32BE } from '../base/bytes.ts';
 import { TX_COMMAND_BYTES, TX_HEAD_BYTES, TX_ROW_BYTES } from './transaction.ts';

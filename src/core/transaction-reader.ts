@@ -1,5 +1,6 @@
 /** Reads and validates the payload of a transaction (transaction.ts). */
 import { getU32BE } from '../base/bytes.ts';
+import { UPLOAD } from './commands/pieces.ts';
 import {
   CONDITION,
   EXPIRY,
@@ -50,6 +51,8 @@ export class TxReader {
   hasFlush = false;
   /** After `validate`: a command has the flag REQUIRED. */
   hasRequired = false;
+  /** After `validate`: a command has the flag STAGED. */
+  hasStaged = false;
   #at = 0;
   #end = 0;
 
@@ -106,11 +109,13 @@ export class TxReader {
     const count = this.conditions + this.commands;
     this.hasFlush = false;
     this.hasRequired = false;
+    this.hasStaged = false;
     for (let position = 0; position < count; position++) {
       if (!this.next() || !hasValidFields(this)) return 'MALFORMED';
       if (isWriting(this.operation) && !mayWrite) return 'MALFORMED';
       this.hasFlush ||= this.operation === TX.FLUSH;
       this.hasRequired ||= this.flags === TX_FLAG.REQUIRED;
+      this.hasStaged ||= this.flags === TX_FLAG.STAGED;
       const isCheck = this.operation === TX.CHECK;
       if (position < this.conditions && (!isCheck || this.number !== 0)) return 'MALFORMED';
       if (isCheck && this.number >= count - position) return 'MALFORMED';
@@ -156,7 +161,8 @@ function hasValidOptions(command: TxReader): boolean {
     case TX.SCAN:
       return isPlain && command.second > 0 && command.valueBytes <= PATTERN_BYTES_MAX;
     case TX.SET:
-      return expiry <= EXPIRY.KEEP && flags === 0;
+      if (expiry > EXPIRY.KEEP) return false;
+      return flags === 0 || (flags === TX_FLAG.STAGED && command.valueBytes === UPLOAD.BYTES + 4);
     case TX.INCREMENT:
     case TX.INCREMENT_FLOAT:
     case TX.APPEND:

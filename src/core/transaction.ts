@@ -61,6 +61,8 @@ export const TX_FLAG = {
   IF_NEW: 32,
   /** If this write fails, the whole transaction fails with its status, and changes nothing. */
   REQUIRED: 64,
+  /** The value of this SET names a staged string (commands/pieces.ts). Only a node sets it. */
+  STAGED: 128,
 } as const;
 
 export const TX_HEAD_BYTES = 8;

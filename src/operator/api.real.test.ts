@@ -146,7 +146,10 @@ describe('keys', () => {
       'KEY_TOO_LARGE',
     );
     const value = Buffer.alloc(8 * 1024 * 1024 + 1);
-    expect((await ask('PUT /api/v1/kv/bad', CHANGE, value)).text).toContain('VALUE_TOO_LARGE');
+    const chunked = { ...CHANGE, 'transfer-encoding': 'chunked' };
+    expect((await ask('PUT /api/v1/kv/bad', chunked, value)).text).toContain('VALUE_TOO_LARGE');
+    const declared = { ...CHANGE, 'content-length': 512 * 1024 * 1024 + 1 };
+    expect((await ask('PUT /api/v1/kv/bad', declared)).text).toContain('512 MiB');
   });
 
   test('requests in progress are bounded, and an aborted upload stores nothing', async () => {

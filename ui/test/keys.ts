@@ -154,8 +154,6 @@ export function keyTests(site: Site): void {
           .setInputFiles({ name: 'a', mimeType: 'text/html', buffer: bytes });
       await page.goto(site.url(await site.cluster.untilLeader(), 'keys?key=large'));
       await see(page, 'not in the store');
-      await upload(Buffer.concat([buffer, Buffer.of(0)]));
-      await see(page, 'VALUE_TOO_LARGE');
       await upload(buffer);
       await see(page, '8 MiB · not in the store');
       await button(page, 'Save').click();
@@ -172,6 +170,24 @@ export function keyTests(site: Site): void {
         button(page, 'Download').click(),
       ]);
       assert(readFileSync(await download.path()).equals(buffer));
+    }));
+
+  test('a long value shows its size and its start, and is downloaded whole', () =>
+    site.visit(async (page) => {
+      const text = `the start ${'é'.repeat(10 * 1024 * 1024)}`;
+      await client.put('long', text);
+      const node = await site.cluster.untilLeader();
+      await page.goto(site.url(node, 'keys?key=long'));
+      await see(page, 'showing the first 8 KiB');
+      await see(page, '20 MiB · revision');
+      assert((await textOf(page.getByLabel('Value as text'))).startsWith('the start éé'));
+      await checkView(page, 'keys-long');
+      const [download] = await Promise.all([
+        page.waitForEvent('download'),
+        button(page, 'Download').click(),
+      ]);
+      assert(readFileSync(await download.path(), 'utf8') === text);
+      await client.delete('long');
     }));
 
   test('with an index the keys come in order and the tree is exact, and a lease can be opened', () =>

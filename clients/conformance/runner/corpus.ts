@@ -9,6 +9,7 @@ import { GROUP_SCRIPTS } from '../scripts/groups.ts';
 import { LIMITS } from '../scripts/limits.ts';
 import { LOCKS } from '../scripts/locks.ts';
 import { LOGINS } from '../scripts/logins.ts';
+import { LONG_STRINGS } from '../scripts/long-strings.ts';
 import { LUA } from '../scripts/lua.ts';
 import { MEMBERS } from '../scripts/members.ts';
 import { MIRRORS } from '../scripts/mirrors.ts';
@@ -39,6 +40,7 @@ export const SCRIPTS: readonly Script[] = [
   ...RANGES,
   ...MIRRORS,
   ...LOCKS,
+  ...LONG_STRINGS,
 ];
 
 const SECONDS = 6;

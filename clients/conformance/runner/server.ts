@@ -17,7 +17,8 @@ import { FakeSubscriber, type SubscriberRule } from './subscribers.ts';
  */
 const HOST = '127.0.0.5';
 const PORT_ATTEMPTS = 100;
-const TYPED_REPLIES = 4;
+/** Typed replies and long frames. */
+const FEATURES = 4 | 8;
 const HOME_BITS = 0xff00;
 const ASK = 'MEMBER\0\0\0\x04LIST';
 
@@ -185,8 +186,8 @@ export class ScriptedServer {
       last?.command !== 'AUTH' || request.behind === 0,
       'a request did not wait for the login',
     );
-    const features = command === 'HELLO' ? payload.readUInt32BE(4) : TYPED_REPLIES;
-    demand((features & ~HOME_BITS) === TYPED_REPLIES, 'wrong features');
+    const features = command === 'HELLO' ? payload.readUInt32BE(4) : FEATURES;
+    demand((features & ~HOME_BITS) === FEATURES, 'wrong features');
     demand((features & HOME_BITS) >>> 8 <= this.groups, 'the home group does not exist');
     if (session === 0) return;
     const isInWindow = floor >= 1 && sequence >= floor && sequence < floor + SESSION_WINDOW;

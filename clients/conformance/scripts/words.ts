@@ -80,7 +80,6 @@ export const WORDS: Script[] = [
     async run({ server, open, key }) {
       const client = await open({ redirects: false });
       await client.expect(call(), 'BAD_ARGUMENT not-applied');
-      await client.expect(call('SET', key, 'v'.repeat(8 * MIB + 1)), 'VALUE_TOO_LARGE not-applied');
       for (const [resp, described] of REPLIES) {
         server.rule = next('CALL', answer(resp));
         await client.expect(call('X'), described);

@@ -324,7 +324,8 @@ class ApexClient {
     const result = await this.#call(request.op, encode(request), options);
     const { status, revision, staleMs, value } = result;
     // A view would keep the whole chunk of replies in memory.
-    return { status, revision, staleMs, value: Buffer.from(value) };
+    const fillsChunk = 2 * value.length > value.buffer.byteLength && value.length > Buffer.poolSize;
+    return { status, revision, staleMs, value: fillsChunk ? value : Buffer.from(value) };
   }
 
   /** @type {Client['callEncoded']} */

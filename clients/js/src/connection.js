@@ -16,6 +16,9 @@ const { auth, COMMAND, encodeFrames, hello } = require('./requests.js');
 /** @import { Frame } from './requests.js' */
 
 const TYPED_REPLIES = 4;
+const LONG_FRAMES = 8;
+/** A node without that feature closes the connection at a longer payload. */
+const SHORT_PAYLOAD_BYTES_MAX = 64 * 1024 * 1024 - 24;
 const GREETING = { flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 };
 const HOME_SHIFT = 8;
 /** Large writes go in pieces, so that a slow link shows progress. */
@@ -39,7 +42,7 @@ class Connection {
   /** WELCOME has arrived, and the login has succeeded. */
   isOpen = false;
   #isLoggingIn = false;
-  #ring = { groups: 0, rules: '' };
+  #welcome = { features: 0, groups: 0, rules: '' };
   /** @type {Login | null} */
   #login = null;
   /** @type {Queue<T>} */
@@ -67,7 +70,7 @@ class Connection {
     this.#socket = dialer
       .connect(/** @type {Address} */ (parseAddress(address)), options, (login) => {
         this.#login = login;
-        const features = TYPED_REPLIES | (listener.home << HOME_SHIFT);
+        const features = TYPED_REPLIES | LONG_FRAMES | (listener.home << HOME_SHIFT);
         this.#socket.write(encodeFrames([{ ...hello(features, 'apex-kv-js'), ...GREETING }]));
       })
       .unref()
@@ -79,6 +82,11 @@ class Connection {
       })
       .on('close', () => this.#lose('the node closed the connection'));
     this.#watch();
+  }
+
+  /** @param {Buffer} payload */
+  takes({ length }) {
+    return length <= SHORT_PAYLOAD_BYTES_MAX || (this.#welcome.features & LONG_FRAMES) !== 0;
   }
 
   /** Sets the frame's seq. Nothing leaves before `flush`. @param {T} frame */
@@ -93,16 +101,24 @@ class Connection {
 
   flush() {
     if (this.#unflushed.length === 0) return;
-    const bytes = encodeFrames(this.#unflushed);
+    const { payload } = /** @type {T} */ (this.#unflushed.at(-1));
+    // A long payload is alone in flight, and is not copied.
+    const isLong = payload.length > SHORT_PAYLOAD_BYTES_MAX;
+    this.#enqueue(encodeFrames(this.#unflushed, isLong ? payload.length : 0));
+    if (isLong) this.#enqueue(payload);
     this.#unflushed = [];
+    this.#write();
+    if (this.#watchdog === null) this.#watch();
+  }
+
+  /** @param {Buffer} bytes */
+  #enqueue(bytes) {
     if (bytes.length <= PIECE_BYTES) this.#pieces.push(bytes);
     else {
       for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
         this.#pieces.push(bytes.subarray(at, at + PIECE_BYTES));
       }
     }
-    this.#write();
-    if (this.#watchdog === null) this.#watch();
   }
 
   close() {
@@ -150,7 +166,7 @@ class Connection {
       return refusedGreeting(reply, this.#isLoggingIn) ?? unexpected(reply);
     }
     if (reply.kind !== (this.#isLoggingIn ? 'result' : 'welcome')) return unexpected(reply);
-    if (reply.kind === 'welcome') this.#ring = reply;
+    if (reply.kind === 'welcome') this.#welcome = reply;
     if (this.#watchdog !== null) clearTimeout(this.#watchdog);
     this.#watchdog = null;
     if (this.#login !== null) {
@@ -163,7 +179,7 @@ class Connection {
       return null;
     }
     this.isOpen = true;
-    this.#listener.opened(this.#ring.groups, this.#ring.rules);
+    this.#listener.opened(this.#welcome.groups, this.#welcome.rules);
     return null;
   }
 

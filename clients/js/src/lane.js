@@ -47,6 +47,10 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** A session may be refused once it holds a window of results that are larger than this. */
 const SMALL_RESULT_BYTES_MAX = 1024;
 const DROP_RETRIES_MAX = 2;
+const TOO_OLD = failure(
+  'VALUE_TOO_LARGE',
+  'the node is too old for values above 8 MiB; upgrade the cluster',
+);
 const ASK = {
   ...encodeWords([MEMBER_LIST], { conditions: [], db: 0, isStale: true }),
   command: COMMAND.READ_CALL,
@@ -259,6 +263,10 @@ class Lane {
   #sendHead(connection) {
     const call = this.#head();
     if (call === undefined) return false;
+    if (!connection.takes(call.request.payload)) {
+      this.#calls.giveUp(call, TOO_OLD);
+      return true;
+    }
     const { length } = connection.inFlight;
     const bytes = connection.inFlightBytes + call.request.payload.length;
     const isFull = !this.#isProven || length >= IN_FLIGHT_MAX || bytes > IN_FLIGHT_BYTES_MAX;

@@ -165,11 +165,7 @@ class Mirror {
     const news = [...lasts].filter(
       ([name, it]) => it.revision >= (entries.get(name)?.revision ?? 0),
     );
-    const read = await Promise.all(
-      news.map(([, it]) =>
-        it.type === 'string' && it.value === null ? this.#read(it.keyBytes) : entryOf(it),
-      ),
-    );
+    const read = await Promise.all(news.map(([, it]) => this.#whole(it)));
     let isChanged = false;
     for (const [at, [name]] of news.entries()) {
       const entry = read[at];
@@ -193,7 +189,7 @@ class Mirror {
       while (range !== null) {
         /** @type {Api.RangePage} */
         const page = await this.#client.range(range, this.#call);
-        add(page.items.map(entryOf));
+        add(await Promise.all(page.items.map((it) => this.#whole(it))));
         range = page.next;
       }
       return entries;
@@ -207,6 +203,11 @@ class Mirror {
       cursor = page.cursor;
     } while (cursor !== 0n);
     return entries;
+  }
+
+  /** Reads a string that was too long for its event or page. @param {Omit<Api.Item, 'type'> & { type: string | null }} it */
+  #whole(it) {
+    return it.type === 'string' && it.value === null ? this.#read(it.keyBytes) : entryOf(it);
   }
 
   /** @param {Buffer} keyBytes */

@@ -6,7 +6,7 @@ const { failure } = require('./errors.js');
 
 /** The leaf of a null. Only its identity tells it from an empty string. */
 const NULL = Buffer.alloc(0);
-const VALUE_BYTES_MAX = 64 * 1024 * 1024;
+const VALUE_BYTES_MAX = 528 * 1024 * 1024;
 /** @type {[RegExp, string][]} */
 const CODES = [
   [/^NOAUTH/, 'AUTH_REQUIRED'],

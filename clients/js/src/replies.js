@@ -11,7 +11,7 @@ const { HEADER_BYTES, MAGIC } = require('./requests.js');
  *   | { kind: 'failure', seq: number } & Failure
  *   | { kind: 'redirect', seq: number, address: string }
  *   | { kind: 'metrics', seq: number, metrics: Metrics }
- *   | { kind: 'welcome', seq: number, groups: number, rules: string }
+ *   | { kind: 'welcome', seq: number, features: number, groups: number, rules: string }
  *   | { kind: 'pong', seq: number }} Reply
  */
 
@@ -19,7 +19,7 @@ const { HEADER_BYTES, MAGIC } = require('./requests.js');
 const STATUSES = ['OK', 'VALUE', 'NOT_FOUND', 'CONDITION_FAILED'];
 /** @type {readonly Outcome[]} */
 const OUTCOMES = ['not-applied', 'unknown', 'applied'];
-const PAYLOAD_BYTES_MAX = 64 * 1024 * 1024;
+const PAYLOAD_BYTES_MAX = 528 * 1024 * 1024;
 const STALE_UNKNOWN = 0xffff_ffff;
 const EMPTY = Buffer.alloc(0);
 
@@ -119,14 +119,16 @@ function decode(command, seq, reader) {
     }
     case 0x30: {
       const groups = (reader.u32() >>> 16) & 0xff;
-      reader.skip(16);
+      const features = reader.u32();
+      reader.skip(12);
       reader.string();
-      if (reader.at === reader.end) return { kind: 'welcome', seq, groups, rules: '' };
+      if (reader.at === reader.end) return { kind: 'welcome', seq, features, groups, rules: '' };
       // With spread prefixes, the number of groups is in the second lowest byte.
       const word = reader.u32();
       return {
         kind: 'welcome',
         seq,
+        features,
         groups: (word | (word >>> 8)) & 0xff,
         rules: `${reader.string()}`,
       };

@@ -11,8 +11,9 @@ const HEADER_BYTES = 16;
 const SESSION_BYTES = 24;
 const ABSENT = 0xffff_ffff;
 const KEY_BYTES_MAX = 64 * 1024;
-const VALUE_BYTES_MAX = 8 * 1024 * 1024;
-const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
+const VALUE_BYTES_MAX = 512 * 1024 * 1024;
+/** The longest string, and the rest of its request. The node checks all lower limits. */
+const PAYLOAD_BYTES_MAX = VALUE_BYTES_MAX + 16 * 1024 * 1024 - 64;
 
 const COMMAND = {
   GET: 0x01,
@@ -84,13 +85,13 @@ function copyKey(key) {
 function valueLength(value) {
   const length = lengthOf('value', value);
   if (length <= VALUE_BYTES_MAX) return length;
-  throw errorOf(failure('VALUE_TOO_LARGE', `the value has ${length} bytes; the limit is 8 MiB`));
+  throw errorOf(failure('VALUE_TOO_LARGE', `the value has ${length} bytes; the limit is 512 MiB`));
 }
 
 /** @param {number} length of a transaction's payload */
 function checkPayload(length) {
   if (length <= PAYLOAD_BYTES_MAX) return length;
-  const message = `the transaction has ${length} bytes; the limit is 16 MiB`;
+  const message = `the transaction has ${length} bytes; the limit is 528 MiB`;
   throw errorOf(failure('TRANSACTION_TOO_LARGE', message));
 }
 
@@ -162,9 +163,9 @@ function frameLength({ flags, payload }) {
   return HEADER_BYTES + (flags & FLAG.SESSION ? SESSION_BYTES : 0) + payload.length;
 }
 
-/** @param {readonly Frame[]} frames */
-function encodeFrames(frames) {
-  let length = 0;
+/** @param {readonly Frame[]} frames @param {number} [omitted] the length of the last payload, to leave it out */
+function encodeFrames(frames, omitted = 0) {
+  let length = -omitted;
   for (const frame of frames) length += frameLength(frame);
   const to = Buffer.allocUnsafe(length);
   let at = 0;
@@ -176,7 +177,7 @@ function encodeFrames(frames) {
     if (frame.flags & FLAG.SESSION) {
       at = putU64(to, putU64(to, putU64(to, at, frame.session), frame.sequence), frame.floor);
     }
-    to.set(frame.payload, at);
+    if (at < length) to.set(frame.payload, at);
     at += frame.payload.length;
   }
   return to;

@@ -2,7 +2,7 @@
  * Encodes commands as words (docs/internals/protocol/commands.md), and decodes their replies from
  * RESP3.
  */
-const { isUtf8 } = require('node:buffer');
+const { constants, isUtf8 } = require('node:buffer');
 const { ApexError, badArgument, errorOf, failure } = require('./errors.js');
 const { checkDatabase, checkInteger, checkNames } = require('./options.js');
 const { COMMAND, checkPayload, keyLength, putString, valueLength } = require('./requests.js');
@@ -190,6 +190,10 @@ function fieldsOf(reply) {
 
 /** @param {Buffer} bytes */
 function textOf(bytes) {
+  if (bytes.length > constants.MAX_STRING_LENGTH) {
+    const limit = `a JavaScript string has at most ${constants.MAX_STRING_LENGTH} characters`;
+    throw errorOf(failure('NOT_TEXT', `${limit}; use getBytes`));
+  }
   const text = bytes.toString();
   if (!text.includes('\ufffd') || isUtf8(bytes)) return text;
   throw errorOf(failure('NOT_TEXT', 'the bytes are not UTF-8; use getBytes or scanBytes'));

@@ -25,7 +25,7 @@ _FIELDS = struct.Struct(">BBBBqQ")
 _ROW_ERRORS = {
     16: ("NOT_AN_INTEGER", "The value is not a 64-bit integer. Set the key to an integer first."),
     17: ("OUT_OF_RANGE", "The result is out of range. Use a smaller number."),
-    24: ("VALUE_TOO_LARGE", "The value would exceed 8 MiB. Split it over several keys."),
+    24: ("VALUE_TOO_LARGE", "The value would exceed proto-max-bulk-len, which is at most 512 MiB."),
     27: ("NOT_A_FLOAT", "The value is not a number. Set the key to a number first."),
     30: ("WRONG_TYPE", "The key holds a collection. Use call with the commands of its type."),
 }
@@ -305,7 +305,7 @@ def to_value(data: Data) -> bytes:
     value = _to_bytes(data)
     if len(value) > _wire.VALUE_BYTES_MAX:
         raise NotAppliedError(
-            "VALUE_TOO_LARGE", "The value exceeds 8 MiB. Split it over several keys."
+            "VALUE_TOO_LARGE", "The value exceeds 512 MiB. Split it over several keys."
         )
     return value
 

@@ -30,6 +30,7 @@ _FLIGHT_BYTES_MAX = 16 << 20
 # A session may be refused once it holds a window of results that are larger than this.
 _SMALL_RESULT_BYTES_MAX = 1024
 _DROP_RETRIES_MAX = 2
+_TOO_OLD = "The node is too old for values above 8 MiB. Upgrade the cluster."
 _ASK = _words.call(MEMBER_LIST, 0, stale=True, as_text=False).payload
 # A CALL has its database in the payload.
 _WITHOUT_DATABASE = {_wire.PING, _wire.METRICS, _wire.CALL, _wire.READ_CALL}
@@ -74,6 +75,8 @@ class Connection(Channel):
         """When to ask for the members."""
         self.welcomed = False
         """WELCOME has arrived, and the login has succeeded."""
+        self.takes_long = False
+        """WELCOME has granted long frames."""
         self.proven = False
         """It has ended a call."""
         self.defers_acknowledgement = False
@@ -250,7 +253,8 @@ class Lane:
         except ApexError as error:
             self.lost(str(error), now, Failure(error, 0))
         else:
-            hello = _wire.hello(_wire.FEATURE_TYPED | self._home << 8, b"apex-kv-python")
+            features = _wire.FEATURE_TYPED | _wire.FEATURE_LONG_FRAMES | self._home << 8
+            hello = _wire.hello(features, b"apex-kv-python")
             self._send(connection, _Flight(0, _wire.HELLO, 0, 0, None), hello, now)
 
     def _send_waiting(self, connection: Connection, now: float) -> None:
@@ -273,6 +277,10 @@ class Lane:
                 continue
             request = call.request
             size = len(request.payload)
+            if size > _wire.SHORT_PAYLOAD_MAX and not connection.takes_long:
+                call.last_error = NotAppliedError("VALUE_TOO_LARGE", _TOO_OLD)
+                self._fail(call, "it was refused", now)
+                continue
             if flights and connection.flight_bytes + size > _FLIGHT_BYTES_MAX:
                 return
             session = None
@@ -373,6 +381,7 @@ class Lane:
         if routing == _wire.FLAG_REDIRECT and it.kind == _wire.REPLY_RESULT:
             self._route.reached_leader()
         if it.kind == _wire.REPLY_WELCOME:
+            connection.takes_long = bool(it.features & _wire.FEATURE_LONG_FRAMES)
             self._members.note_groups(it.value[0], it.value[1:])
         if connection.login is not None:
             # Only now, so that a node which requires TLS never gets a password without it.

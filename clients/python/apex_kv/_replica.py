@@ -173,6 +173,8 @@ class Replica(Mapping[bytes, bytes]):
             while rest is not None:
                 page = yield host.call(read_range(rest, host.options.db, False), self._timeout)
                 items.update((it.key, it) for it in page.items if it.value is not None)
+                long = [it.key for it in page.items if it.type == "string" and it.value is None]
+                items.update((yield from self._read(long)))
                 rest = page.next
             return items
         except ApexError as error:

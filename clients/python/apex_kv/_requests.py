@@ -81,7 +81,7 @@ class Request[T]:
 
 def check_payload(payload: bytes) -> bytes:
     if len(payload) > _wire.TRANSACTION_BYTES_MAX:
-        raise NotAppliedError("TRANSACTION_TOO_LARGE", "The request exceeds 16 MiB. Split it.")
+        raise NotAppliedError("TRANSACTION_TOO_LARGE", "The request exceeds 528 MiB. Split it.")
     return payload
 
 

@@ -20,7 +20,7 @@ from ._options import Options
 from ._rejections import Rejections
 from ._route import Route
 
-_VALUE_BYTES_MAX = 64 << 20
+_VALUE_BYTES_MAX = 528 << 20
 _PROGRESS_SLACK_SECONDS = 2
 _CODES = {
     "^NOAUTH": "AUTH_REQUIRED",

@@ -14,12 +14,15 @@ READ_CALL, AUTH = 0x29, 0x2A
 FLAG_SESSION, FLAG_STALE, FLAG_REDIRECT = 1, 2, 4
 DATABASE_SHIFT = 4
 """The upper four bits of the flags are the database."""
-FEATURE_TYPED = 4
+FEATURE_TYPED, FEATURE_LONG_FRAMES = 4, 8
 
 KEY_BYTES_MAX = 64 << 10
-VALUE_BYTES_MAX = 8 << 20
-TRANSACTION_BYTES_MAX = (16 << 20) - 64
-_REPLY_BYTES_MAX = 64 << 20
+VALUE_BYTES_MAX = 512 << 20
+TRANSACTION_BYTES_MAX = (528 << 20) - 64
+"""The node checks all lower limits."""
+SHORT_PAYLOAD_MAX = (64 << 20) - 24
+"""A node without long frames closes the connection at a longer payload."""
+_REPLY_BYTES_MAX = 528 << 20
 
 _HEADER = struct.Struct(">IBBHII")
 _SESSION_HEADER = struct.Struct(">IBBHIIQQQ")
@@ -46,6 +49,8 @@ class Answer:
     stale_ms: int = 0
     revision: int = 0
     value: bytes = b""
+    features: int = 0
+    """Those that WELCOME grants."""
 
 
 class Failure(NamedTuple):
@@ -165,12 +170,13 @@ def _decode_other(kind: int, reader: Reader) -> Reply:
     if kind == REPLY_PONG:
         return Answer(kind)
     if kind == REPLY_WELCOME:
-        ring = reader.take(20)[1:2]  # The number of groups, and then the ring's rules.
+        head = reader.take(20)
+        ring = head[1:2]  # The number of groups, and then the ring's rules.
         reader.string()
         if not reader.is_at_end:
             word = reader.take(4)  # With spread prefixes, the number is in the second lowest byte.
             ring = bytes([word[2] | word[3]]) + reader.string()
-        return Answer(kind, value=ring)
+        return Answer(kind, value=ring, features=int.from_bytes(head[4:8], "big"))
     if kind == REPLY_METRICS:
         return Answer(kind, value=reader.take(32))
     if kind == 0x32 and (outcome := reader.take(4)[0]) < len(_OUTCOMES):

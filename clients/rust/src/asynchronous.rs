@@ -279,10 +279,17 @@ impl Io {
     fn write(&mut self, lane: &mut Lane, cx: &mut Context<'_>, now: Instant) -> bool {
         if let (Socket::Open(stream), Some(connection)) = (&mut self.socket, &mut lane.connection)
             && !connection.channel.output.is_empty()
-            && let Poll::Ready(Ok(count @ 1..)) =
-                Pin::new(stream).poll_write(cx, &connection.channel.output)
+            && let Poll::Ready(Ok(count @ 1..)) = Pin::new(stream).poll_write(
+                cx,
+                connection.channel.output.get(connection.channel.sent_bytes..).unwrap_or_default(),
+            )
         {
-            connection.channel.output.drain(..count);
+            // Moving the rest of a long request after each write would take quadratic time.
+            let channel = &mut connection.channel;
+            channel.sent_bytes += count;
+            if 2 * channel.sent_bytes >= channel.output.len() {
+                channel.output.drain(..std::mem::take(&mut channel.sent_bytes));
+            }
             if !connection.channel.output.is_empty() {
                 connection.heard(now);
                 return true;

@@ -13,6 +13,9 @@ pub const LOGIN_STALLS: u32 = 3;
 pub struct Channel {
     /// What the socket must send.
     pub output: Vec<u8>,
+    /// How much of `output` an asynchronous socket has sent already.
+    #[cfg(feature = "tokio")]
+    pub sent_bytes: usize,
     /// The user and the password, until they are sent.
     pub login: Option<[Vec<u8>; 2]>,
     /// With the requests that are not yet encrypted.

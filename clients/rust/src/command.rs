@@ -315,7 +315,7 @@ pub(crate) fn check_sizes(key: &[u8], values: [&[u8]; 2]) -> Result<()> {
     } else if values.iter().any(|value| value.len() > wire::VALUE_BYTES_MAX) {
         Err(Error::not_applied(
             "VALUE_TOO_LARGE",
-            "the value exceeds 8 MiB; split it over several keys",
+            "the value exceeds 512 MiB; split it over several keys",
         ))
     } else {
         Ok(())

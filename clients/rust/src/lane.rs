@@ -19,6 +19,7 @@ use crate::{Access, Error, Event, Options, Result};
 use recovery::Drain;
 
 const CLOSED: (&str, &str) = ("CLOSED", "the client is closed; create a new one");
+const TOO_OLD: &str = "the node is too old for values above 8 MiB; upgrade the cluster";
 const WINDOW: usize = 1024;
 const FLIGHT_BYTES_MAX: usize = 16 << 20;
 
@@ -73,6 +74,8 @@ pub struct Connection {
     ask_at: Option<Instant>,
     /// WELCOME has arrived, and the login has succeeded.
     welcomed: bool,
+    /// WELCOME has granted long frames.
+    takes_long: bool,
     /// It has ended a call.
     proven: bool,
     /// A large result came, and requests are still in flight. The node may be refusing them until
@@ -93,6 +96,7 @@ impl Connection {
             heard_at: now,
             ask_at: Some(now),
             welcomed: false,
+            takes_long: false,
             proven: false,
             defers_acknowledgement: false,
         }
@@ -101,7 +105,7 @@ impl Connection {
     fn greet(&mut self, access: &Access, home: u8, now: Instant) -> Result<()> {
         self.channel.read_files(access, &self.address)?;
         let hello = Header { command: wire::HELLO, ..Header::default() };
-        let features = wire::FEATURE_TYPED | u32::from(home) << 8;
+        let features = wire::FEATURE_TYPED | wire::FEATURE_LONG_FRAMES | u32::from(home) << 8;
         self.send(hello, &wire::hello(features, "apex-kv-rust"), None, now);
         Ok(())
     }
@@ -295,6 +299,11 @@ impl Lane {
         let Some(call) = self.calls.get_mut(&id) else { return Some(()) };
         let connection =
             self.connection.as_mut().filter(|it| it.has_room(call.request.payload.len()))?;
+        if call.request.payload.len() > wire::SHORT_PAYLOAD_MAX && !connection.takes_long {
+            call.last_error = Some(Error::not_applied("VALUE_TOO_LARGE", TOO_OLD));
+            self.fail(id, Cause::Rejected, now);
+            return Some(());
+        }
         let mut header = Header { command: call.request.command, ..Header::default() };
         if self.options.redirects && !self.route.is_forwarding(now) {
             header.flags = wire::FLAG_REDIRECT;

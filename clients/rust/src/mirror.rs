@@ -153,6 +153,9 @@ macro_rules! mirror {
                         }
                         page => page?,
                     };
+                    let is_long = |it: &&crate::Item| it.type_name == "string" && it.value.is_none();
+                    let long: Vec<_> = page.items.iter().filter(is_long).map(|it| it.key.clone()).collect();
+                    read(client, &long, &mut entries)$(.$await)??;
                     entries.extend(page.items.into_iter().filter_map(|it| {
                         Some((it.key, MirrorEntry { value: it.value?, revision: it.revision }))
                     }));

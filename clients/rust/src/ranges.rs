@@ -34,7 +34,7 @@ pub struct Range {
 pub struct Item {
     /// The key.
     pub key: Vec<u8>,
-    /// `None` unless the key holds a string and values were asked for.
+    /// `None` unless the key holds a string of up to 8 MiB and values were asked for.
     pub value: Option<Vec<u8>>,
     /// The revision at which the key last changed.
     pub revision: u64,

@@ -103,7 +103,7 @@ impl Request {
 
 fn check_payload(payload: &[u8]) -> Result<()> {
     if payload.len() > wire::TRANSACTION_BYTES_MAX {
-        let message = "the request exceeds 16 MiB; split it";
+        let message = "the request exceeds 528 MiB; split it";
         return Err(Error::not_applied("TRANSACTION_TOO_LARGE", message));
     }
     Ok(())

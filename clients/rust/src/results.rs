@@ -64,7 +64,7 @@ impl Row {
             24 => {
                 return refused(
                     "VALUE_TOO_LARGE",
-                    "the value would exceed 8 MiB; split it over several keys",
+                    "the value would exceed proto-max-bulk-len, which is at most 512 MiB",
                 );
             }
             27 => {

@@ -32,14 +32,18 @@ pub const FLAG_REDIRECT: u8 = 4;
 pub const DATABASE_SHIFT: u8 = 4;
 pub const DATABASE_MAX: u8 = 15;
 pub const FEATURE_TYPED: u32 = 4;
+pub const FEATURE_LONG_FRAMES: u32 = 8;
 
 pub const KEY_BYTES_MAX: usize = 64 << 10;
-pub const VALUE_BYTES_MAX: usize = 8 << 20;
-pub const TRANSACTION_BYTES_MAX: usize = (16 << 20) - 64;
+pub const VALUE_BYTES_MAX: usize = 512 << 20;
+/// The node checks all lower limits.
+pub const TRANSACTION_BYTES_MAX: usize = (528 << 20) - 64;
+/// A node without long frames closes the connection at a longer payload.
+pub const SHORT_PAYLOAD_MAX: usize = (64 << 20) - 24;
 
 const MAGIC: u32 = 0xa9ec_bd10;
 const FLAG_SESSION: u8 = 1;
-const REPLY_BYTES_MAX: u32 = 64 << 20;
+const REPLY_BYTES_MAX: u32 = 528 << 20;
 
 /// Everything in a request but its payload.
 #[derive(Clone, Copy, Default)]
@@ -125,6 +129,8 @@ pub struct Answer {
     pub command: u8,
     pub status: u8,
     pub stale_ms: u32,
+    /// Those that WELCOME grants.
+    pub features: u32,
     pub revision: u64,
     pub value: Vec<u8>,
 }
@@ -213,13 +219,15 @@ fn decode(kind: u8, mut fields: Fields<'_>) -> Option<Reply> {
         REPLY_PONG => Reply::Answer(Answer { kind, ..result }),
         // Its status is the number of groups, and its value has the ring's rules.
         REPLY_WELCOME => {
-            let (mut status, mut value) = (*fields.take(20)?.get(1)?, Vec::new());
+            let (mut status, mut value) = (*fields.take(4)?.get(1)?, Vec::new());
+            let features = fields.u32()?;
+            fields.take(12)?;
             fields.bytes()?;
             if let Some(groups) = fields.take(4) {
                 // With spread prefixes, the number is in the second lowest byte.
                 (status, value) = (groups.get(2)? | groups.get(3)?, fields.bytes()?);
             }
-            Reply::Answer(Answer { kind, status, value, ..result })
+            Reply::Answer(Answer { kind, status, features, value, ..result })
         }
         REPLY_METRICS => Reply::Answer(Answer { kind, value: fields.take(32)?.to_vec(), ..result }),
         0x14 => Reply::Redirect(fields.text()?),

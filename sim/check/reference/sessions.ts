@@ -71,6 +71,7 @@ export class ReferenceSessions {
     if (kept !== undefined) return retryAnswer(kept);
     if (sequence > session.floor && this.#isFull(session)) return answer(STATUS.RESULTS_FULL);
     const result = execute();
+    if (result.status === STATUS.PIECES_MISSING) return result;
     session.results.set(sequence, this.#mayKeep(result) ? result : { ...result, value: null });
     if (this.#keepsWhole && this.#held() > 2 * this.#budget) {
       this.#dropValues((other) => other !== session);

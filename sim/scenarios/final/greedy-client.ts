@@ -51,13 +51,13 @@ function hello(): Uint8Array {
   return writer.take();
 }
 
-/** The first bytes of a frame that announces a value of the maximum size, in pieces. */
+/** The first bytes of a frame that announces the largest payload that is buffered whole, in pieces. */
 function beginningOfPut(): Uint8Array[] {
   const writer = new FrameWriter(7);
   const payloadAt = writer.frame(REQUEST.PUT, 0, 1, PIECES * PIECE_BYTES);
   const valueAt = writer.string(payloadAt, KEY, 0, KEY.length);
-  putU32BE(writer.bytes, valueAt, VALUE_BYTES_MAX);
-  putU32BE(writer.bytes, payloadAt - 8, 8 + KEY.length + VALUE_BYTES_MAX);
+  putU32BE(writer.bytes, valueAt, VALUE_BYTES_MAX - 8 - KEY.length);
+  putU32BE(writer.bytes, payloadAt - 8, VALUE_BYTES_MAX);
   const sent = writer.take();
   return Array.from({ length: PIECES }, (_, at) =>
     sent.subarray(at * PIECE_BYTES, (at + 1) * PIECE_BYTES),

@@ -14,7 +14,6 @@ import { FrameWriter } from '../../../src/core/protocol/frame-writer.ts';
 import { NO_STATUS, ReplyReader, readRefusal } from '../../../src/core/protocol/replies.ts';
 import {
   FEATURE,
-  FEATURES_KNOWN,
   FLAG,
   REPLY,
   REQUEST,
@@ -137,7 +136,7 @@ export class Burst {
   constructor({ net }: World, stream: Stream, plan: BurstPlan) {
     this.#stream = stream;
     this.#plan = plan;
-    this.#features = stream.permille(600) ? stream.below(FEATURES_KNOWN + 1) : null;
+    this.#features = stream.permille(600) ? stream.below(FEATURE.LONG_FRAMES) : null;
     this.#connection = net.connect(plan.node, plan.address, {
       connected: () => this.#send(),
       received: (bytes) => this.#receive(bytes),

@@ -2,9 +2,10 @@
 
 import { EXIT } from '../../base/exit.ts';
 import type { Connector } from '../../client/connector.ts';
+import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { ConsoleOutput } from '../../operator/console/types.ts';
-import { toByteString } from '../../terminal/quoting.ts';
-import { parseLine } from './grammar.ts';
+import { printable, toByteString } from '../../terminal/quoting.ts';
+import { type Parsed, parseLine } from './grammar.ts';
 import { Interpreter } from './interpreter.ts';
 import { exitOf, remedyOf, shownLines } from './render.ts';
 import { EMPTY_TEXT, type Reply } from './reply.ts';
@@ -12,6 +13,7 @@ import type { Listener } from './subscription.ts';
 
 const LINES_MAX = 1000;
 const CHARACTERS_MAX = 256 * 1024;
+const START_BYTES = 1024;
 const CUT = '… cut here; `kv client` prints everything';
 
 /** Takes the output of a subscription or of a command that waits. */
@@ -34,9 +36,34 @@ export class Console {
     const sink = (page: readonly Uint8Array[]): boolean =>
       keys.push(...page.slice(0, LINES_MAX + 1)) <= LINES_MAX;
     const listener = stream && this.#listenerOf(stream);
-    const reply = await this.#interpreter.run(parseLine(toByteString(line)), sink, listener);
+    const parsed = parseLine(toByteString(line));
+    const reply = await (this.#get(parsed) ?? this.#interpreter.run(parsed, sink, listener));
     const isListing = reply?.kind === 'keys' && reply.cursor === null;
     return this.#answer(isListing ? { ...reply, keys } : reply);
+  }
+
+  /**
+   * A GET in its own frame would bring a long string into the node's memory. As a step it has a limit, beyond which
+   * the size and the start are shown. Null: it is another command.
+   */
+  #get({ action, ...parsed }: Parsed): Promise<Reply | null> | null {
+    if (action.kind !== 'steps' || action.request?.op !== 'get') return null;
+    const { key } = action.request;
+    const run = (changes: Partial<typeof action>) =>
+      this.#interpreter.run({ ...parsed, action: { ...action, request: null, ...changes } });
+    return run({}).then((reply) => {
+      if (reply?.kind !== 'refused' || reply.code !== 'TRANSACTION_TOO_LARGE') return reply;
+      return run({
+        steps: [
+          { op: 'length', key },
+          { op: 'getRange', key, start: 0, end: START_BYTES - 1 },
+        ],
+        reply: ([length, start]) => ({
+          kind: 'text',
+          text: `${printable(start!.value ?? new Uint8Array(0))}\n… of ${length!.value ?? 0} bytes; \`kv client\` prints everything`,
+        }),
+      });
+    });
   }
 
   #listenerOf(stream: ConsoleStream): Listener {
@@ -54,8 +81,23 @@ export class Console {
     const { prompt } = this.#interpreter;
     if (reply === null) return { text: '', isError: false, remedy: null, prompt };
     const isError = exitOf(reply, false) !== EXIT.OK;
-    return { text: bounded(shownLines(reply)), isError, remedy: remedyOf(reply), prompt };
+    return {
+      text: bounded(shownLines(cut(reply) as Reply)),
+      isError,
+      remedy: remedyOf(reply),
+      prompt,
+    };
   }
+}
+
+/** Shortens each value to just above what can be shown, because its text may be four times as long. */
+function cut(part: unknown): unknown {
+  if (part instanceof Uint8Array)
+    return part.length > VALUE_BYTES_MAX ? part.subarray(0, CHARACTERS_MAX + 1) : part;
+  if (Array.isArray(part)) return part.map(cut);
+  if (part instanceof Map) return new Map(cut([...part]) as [unknown, unknown][]);
+  const isPlain = part?.constructor === Object;
+  return isPlain ? Object.fromEntries(cut(Object.entries(part)) as [string, unknown][]) : part;
 }
 
 function bounded(lines: readonly string[]): string {

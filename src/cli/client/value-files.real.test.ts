@@ -43,7 +43,7 @@ test.each([
   ['kv --files SET k @photo XX', BYTES, 0, /^$/],
   ['kv PUT k @photo --files', BYTES, 0, /^$/],
   ['kv --files PUT k @missing', 'old', 2, /does not exist; nothing was sent/],
-  ['kv --files PUT k @/dev/zero', 'old', 2, /over 8 MiB/],
+  ['kv --files PUT k @/dev/zero', 'old', 2, /over 512 MiB/],
   ['kv EVAL @set.lua 0 @photo', '@photo', 0, /^$/],
   ['kv EVAL @missing 0', 'old', 2, /does not exist; nothing was sent/],
   ['kv --no-files EVAL @set.lua 0 v', 'old', 2, /no file is read here/],

@@ -4,7 +4,7 @@
  * with `@`, so a script's file needs no flag.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { STRING_BYTES_MAX } from '../../core/protocol/wire.ts';
 import { homeFolder } from '../../terminal/home.ts';
 import { type ByteString, toByteString } from '../../terminal/quoting.ts';
 import { BadArguments, quoted, TEXT_ONLY, type ValueSource } from './arguments.ts';
@@ -17,6 +17,7 @@ export interface ValueFileOptions {
 }
 
 const STANDARD_INPUT = 0;
+const CHUNK_BYTES = 64 * 1024;
 const RETRY_MS = 5;
 
 export function valueSource({ input, hasFiles, note }: ValueFileOptions): ValueSource {
@@ -57,19 +58,21 @@ function readFile(text: ByteString): Uint8Array {
 
 /** Stops at the limit, so that an endless file is an error like a large one. */
 function readAll(file: number, name: string): Uint8Array {
-  const bytes = Buffer.allocUnsafe(VALUE_BYTES_MAX + 1);
+  let bytes = new ArrayBuffer(CHUNK_BYTES);
   let length = 0;
-  while (length < bytes.length) {
+  while (length <= STRING_BYTES_MAX) {
+    if (length === bytes.byteLength)
+      bytes = bytes.transfer(Math.min(4 * length, STRING_BYTES_MAX + 1));
     try {
-      const count = readSync(file, bytes, length, bytes.length - length, null);
-      if (count === 0) return new Uint8Array(bytes.subarray(0, length));
+      const count = readSync(file, new Uint8Array(bytes, length));
+      if (count === 0) return new Uint8Array(bytes.transfer(length));
       length += count;
     } catch (error) {
       if (codeOf(error) !== 'EAGAIN') throw unreadable(name, error);
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
     }
   }
-  throw new BadArguments(`${name} has over 8 MiB, the limit of a value; nothing was sent`);
+  throw new BadArguments(`${name} has over 512 MiB, the limit of a value; nothing was sent`);
 }
 
 const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? `${error}`;

@@ -450,6 +450,8 @@ function cacheResult(
   lane: ResultLane,
 ): void {
   const row = lane.count - 1;
+  // Nothing has run, and the retry brings new pieces.
+  if (lane.status[row] === STATUS.PIECES_MISSING) return;
   const size = lane.valueBytes[row]!;
   const value = size === 0 ? NO_VALUE : mayKeep(state, size) ? lane.value(row).slice() : null;
   const result = { status: lane.status[row]!, revision: lane.revision[row]!, value };

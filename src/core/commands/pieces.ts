@@ -7,6 +7,7 @@
  *
  * The key of the condition STAGED is an upload, followed by its words in the order of the request. Each word
  * with IS_STRING is a part of its own, from 1 on. All other words lie back to back in part 0.
+ * The value of a step with the flag STAGED is an upload and a word's length field. The word is its last part.
  */
 import { STAGED_MARK } from '../types.ts';
 

@@ -6,6 +6,7 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { shownName } from '../access/check.ts';
 import { ACCESS } from '../access/rights.ts';
 import { Arguments } from '../commands/arguments.ts';
+import { withCondition } from '../commands/payload.ts';
 import { error, REPLIES, type Reply } from '../commands/replies.ts';
 import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag } from '../commands/row.ts';
 import { TX_BYTES_MAX } from '../transaction.ts';
@@ -15,10 +16,11 @@ import { type ProtocolOut, signLast } from './requests.ts';
 import { withReceivers } from './resp/receivers.ts';
 import { newRespState } from './resp/state.ts';
 import { findCommand } from './resp/table.ts';
+import type { Upload } from './upload.ts';
 import { FLAG, REQUEST, SESSION_PREFIX_BYTES } from './wire.ts';
 
-/** `out.frame` is complete. */
-export function pushCall(login: Login, out: ProtocolOut): void {
+/** `out.frame` is complete. `upload` has its staged words. */
+export function pushCall(login: Login, out: ProtocolOut, upload: Upload | null): void {
   const { frame, requests } = out;
   const list = out.call.listReader;
   const rows = requests.count;
@@ -42,6 +44,7 @@ export function pushCall(login: Login, out: ProtocolOut): void {
     if (refusal !== null) requests.pushError(login.connection, frame, refusal.code);
     else if ((list.flags & COMMAND.CATALOG) !== 0) pushChange(login, out);
     else {
+      if (upload !== null) addStaged(upload, out);
       if ((list.flags & CARRIES_RIGHTS) !== 0 && !login.rights.isAll) addRights(login, out);
       if (frame.valueBytes <= TX_BYTES_MAX) pushList(login, out);
       else requests.pushError(login.connection, frame, 'TRANSACTION_TOO_LARGE');
@@ -79,8 +82,18 @@ function checkList(login: Login, { frame, call }: ProtocolOut): Refusal | null {
   return null;
 }
 
+function addStaged({ condition }: Upload, out: ProtocolOut): void {
+  const { source, valueAt, valueBytes } = out.frame;
+  const payload = withCondition(source.subarray(valueAt, valueAt + valueBytes), condition);
+  out.call.list.adopt(payload, 0, payload.length);
+  out.call.list.finish();
+  replacePayload(out);
+}
+
 function addRights({ user }: Login, out: ProtocolOut): void {
   const { frame, call } = out;
+  // The list must not overwrite the payload that it adopts.
+  if (frame.source === call.list.bytes) frame.source = frame.source.slice();
   call.list.adopt(frame.source, frame.valueAt, frame.valueBytes);
   call.list.finish(user!.encodedRights);
   replacePayload(out);

@@ -5,7 +5,7 @@ import { PEER_FRAME_BYTES_MAX } from './peer-frame.ts';
 import { COMMAND_BYTES_MAX, LINE_BYTES_MAX } from './resp/parser.ts';
 import type { RespState } from './resp/state.ts';
 import type { ProtocolState } from './state.ts';
-import { FEATURES_KNOWN, KEPT_FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from './wire.ts';
+import { FEATURES_KNOWN, KEPT_FRAME_BYTES_MAX, LONG_PAYLOAD_BYTES_MAX } from './wire.ts';
 
 export function checkProtocol(state: ProtocolState): void {
   const { mode, tail, skipBytes } = state;
@@ -16,7 +16,7 @@ export function checkProtocol(state: ProtocolState): void {
   const keptMax = mode === 'peer' ? PEER_FRAME_BYTES_MAX : KEPT_FRAME_BYTES_MAX;
   assert(tail.used < keptMax, 'memory-bound', 'a connection keeps more than one frame');
   assert(tail.used <= tail.bytes.length, 'internal', 'tail beyond its buffer');
-  assert(skipBytes >= 0 && skipBytes <= PAYLOAD_BYTES_MAX, 'internal', 'skip out of range');
+  assert(skipBytes >= 0 && skipBytes <= LONG_PAYLOAD_BYTES_MAX, 'internal', 'skip out of range');
   assert(skipBytes === 0 || tail.used === 0, 'internal', 'a skipped frame is kept too');
   assert((state.features & ~FEATURES_KNOWN) === 0, 'internal', 'an unknown feature granted');
   const idle = tail.used === 0 && skipBytes === 0;

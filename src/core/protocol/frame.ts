@@ -21,7 +21,7 @@ import {
   FRAME_HEADER_BYTES,
   FRAME_MAGIC,
   HELLO_BYTES_MAX,
-  PAYLOAD_BYTES_MAX,
+  LONG_PAYLOAD_BYTES_MAX,
   SESSION_PREFIX_BYTES,
 } from './wire.ts';
 
@@ -71,7 +71,7 @@ export function readFrameHeader(frame: Frame): boolean {
   frame.flags = source[at + 5]! & ((1 << DATABASE_SHIFT) - 1);
   frame.database = source[at + 5]! >>> DATABASE_SHIFT;
   // Clamp to a V8 small integer. One larger value would slow down every field derived from it.
-  frame.payloadBytes = Math.min(getU32BE(source, at + 8), PAYLOAD_BYTES_MAX + 1);
+  frame.payloadBytes = Math.min(getU32BE(source, at + 8), LONG_PAYLOAD_BYTES_MAX + 1);
   frame.seq = getU32BE(source, at + 12);
   return getU32BE(source, at) === FRAME_MAGIC;
 }

@@ -20,6 +20,7 @@ import {
   commandSize,
   DATABASE_AT,
   FLAGS_AT,
+  MAY_STREAM_AT,
   newCommandView,
   readCommand,
   writeCommandHead,
@@ -125,6 +126,12 @@ export class RequestLane {
     this.lone.write(this.commands, this.#commandsView, to + keyBytes, args);
     this.operation[index] = operation;
     this.bytes[index] = size;
+  }
+
+  /** Lets the last row's read be streamed, unless it was refused. */
+  mayStreamLast(): void {
+    const row = this.count - 1;
+    if (this.operation[row] !== 0) this.commands[this.at[row]! + MAY_STREAM_AT] = 1;
   }
 
   /** Gives the last row's command an author. */
@@ -327,10 +334,10 @@ export class ProtocolOut {
   }
 
   /** Adds and charges the row of a PIECES ADD (upload.ts). It counts as no command of its client. */
-  pushPiece(connection: number, args: Arguments, reply: Reply): void {
+  pushPiece(connection: number, args: Arguments, reply: Reply, flags: number): void {
     const { frame, requests } = this;
     frame.command = REQUEST.CALL;
-    frame.flags = 0;
+    frame.flags = flags;
     requests.pushWords(connection, frame, args, null);
     requests.setReply(reply);
     requests.tag[requests.count - 1] = COUNTED.NONE;

@@ -16,6 +16,7 @@ import type { HttpState } from './http/state.ts';
 import { type Login, newLogin } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
 import type { RespState } from './resp/state.ts';
+import type { Upload, Uploads } from './upload.ts';
 
 export const NO_BYTES = new Uint8Array(0);
 
@@ -24,6 +25,14 @@ export interface ProtocolConfig {
   readonly connection: number;
   /** `unknown` for a connection that was accepted; `peer` for one that this node dialled. */
   readonly mode: 'unknown' | 'peer';
+}
+
+/** long-frame.ts describes it. */
+export interface ArrivingFrame {
+  readonly upload: Upload | null;
+  readonly heldBytes: number;
+  receive(bytes: Uint8Array, at: number, push: (frame: Uint8Array) => void): number;
+  refuse(refusal: { readonly code: ErrorCode }): void;
 }
 
 export type Mode = 'unknown' | 'frames' | 'resp' | 'http' | 'peer' | 'closed';
@@ -59,6 +68,9 @@ export function initProtocol(config: ProtocolConfig) {
     skipBytes: 0,
     /** The start of a request that is not complete yet. */
     tail: newGather(),
+    /** The frame that is arriving, if it is too long for `tail`, and the uploads of such frames. */
+    long: null as ArrivingFrame | null,
+    uploads: null as Uploads | null,
     /** Later input, which waits for a `resume` event. */
     backlog: NO_BYTES as Uint8Array,
     login: newLogin(config.connection),
@@ -90,6 +102,7 @@ export function closeProtocol(
 ): void {
   state.mode = 'closed';
   state.skipBytes = 0;
+  state.long = null;
   emptyGather(state.tail);
   state.backlog = NO_BYTES;
   out.closes.push({ connection: state.connection, reason, isAsked });

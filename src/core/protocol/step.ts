@@ -41,6 +41,7 @@ export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, Protoc
       case 'buffer-full':
         if (state.mode === 'resp') refuseHeld(state, out);
         else if (state.http !== null) refusePartialHttp(state, out);
+        else if (state.long !== null) state.long.refuse({ code: 'OVERLOADED' });
         else refusePartialFrame(state, out);
         break;
       case 'resume':

@@ -6,19 +6,30 @@
  * 2. Rows never depend on how the bytes were split, except that the node may refuse a partial frame
  *    when it lacks buffer space.
  * 3. A refused payload is skipped, not buffered.
+ * 4. A write that may have a long string goes through long-frame.ts first.
  */
 
 import { assert } from '../../base/assert.ts';
 import { getU32BE } from '../../base/bytes.ts';
+import { VALUE_BYTES_MAX } from '../types.ts';
 import { pushCall } from './call.ts';
 import { readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
+import { LongFrame, mayBeLong } from './long-frame.ts';
 import { pushAuth, pushChecked } from './native-rights.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
 import { type ProtocolOut, signLast } from './requests.ts';
 import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from './state.ts';
-import { FRAME_HEADER_BYTES, isCall, PAYLOAD_BYTES_MAX, REQUEST, ROLE } from './wire.ts';
+import {
+  FEATURE,
+  FRAME_HEADER_BYTES,
+  isCall,
+  LONG_PAYLOAD_BYTES_MAX,
+  PAYLOAD_BYTES_MAX,
+  REQUEST,
+  ROLE,
+} from './wire.ts';
 
 /** Returns the part of `bytes` that it may not parse yet. */
 export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8Array {
@@ -57,9 +68,14 @@ function advance(state: ProtocolState, bytes: Uint8Array, at: number, out: Proto
     state.skipBytes -= skipped;
     return at + skipped;
   }
+  if (state.long !== null) return continueLong(state, bytes, at, out);
   return state.tail.used > 0
     ? continuePartial(state, bytes, at, out)
     : readInPlace(state, bytes, at, out);
+}
+
+function continueLong(state: ProtocolState, bytes: Uint8Array, at: number, out: ProtocolOut) {
+  return state.long!.receive(bytes, at, (frame) => repeatFrame(state, frame, out));
 }
 
 /** Parses the next frame in place. `tail` is empty. */
@@ -127,22 +143,37 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
     frame.seq = 0;
     return refuseAndClose(state, out);
   }
-  if (frame.payloadBytes > PAYLOAD_BYTES_MAX) return refuseAndClose(state, out);
-  const verdict = readPayload(frame);
+  if (frame.payloadBytes > VALUE_BYTES_MAX) {
+    const takesLong = (state.features & FEATURE.LONG_FRAMES) !== 0;
+    const bytesMax = takesLong ? LONG_PAYLOAD_BYTES_MAX : PAYLOAD_BYTES_MAX;
+    if (frame.payloadBytes > bytesMax) return refuseAndClose(state, out);
+    if (takesLong && mayBeLong(frame.command) && state.long === null && state.login.wait === null) {
+      state.long = new LongFrame(state, out);
+      return FRAME_HEADER_BYTES;
+    }
+  }
+  let verdict = readPayload(frame);
   if (verdict === 'MORE') return 0;
+  const isTransaction = verdict === null && frame.command === REQUEST.TRANSACTION;
+  // Only a node may stage a value.
+  if (isTransaction && frame.transaction.hasStaged && state.long === null) verdict = 'MALFORMED';
   frame.flags |= state.flags;
   if (verdict !== null) out.requests.pushError(state.connection, frame, verdict);
   else if (frame.command === REQUEST.HELLO) handleHello(state, out);
-  else if (isCall(frame.command)) pushCall(state.login, out);
+  else if (isCall(frame.command)) pushCall(state.login, out, state.long?.upload ?? null);
   else if (frame.command === REQUEST.AUTH) pushAuth(state.login, out);
   else if (state.login.rights.isAll) out.requests.push(state.connection, frame);
   else pushChecked(state.login, out);
-  const isTransaction = verdict === null && frame.command === REQUEST.TRANSACTION;
   if (isTransaction && frame.transaction.hasFlush) signLast(out, state.login);
+  if (frame.command === REQUEST.GET && mayStream(state)) out.requests.mayStreamLast();
   state.greeted = true;
   out.charge();
   return FRAME_HEADER_BYTES + frame.payloadBytes;
 }
+
+/** A streamed frame is typed, and no other reply may come between its pieces. */
+const mayStream = ({ features }: ProtocolState): boolean =>
+  (features & ~FEATURE.REDIRECT) === (FEATURE.LONG_FRAMES | FEATURE.TYPED);
 
 function consumePeer(state: ProtocolState, out: ProtocolOut): number {
   const { source, at, to } = out.frame;

@@ -7,12 +7,17 @@
  * 3. After a piece has failed, the others are not sent. The request then fails too, with that cause.
  * 4. What is left of the pieces is removed once the request has ended, or its connection.
  */
-import { putU32BE } from '../../base/bytes.ts';
+import { concatBytes, putU32BE } from '../../base/bytes.ts';
 import { type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
 import { asciiBytes } from '../../base/text.ts';
 import { Arguments } from '../commands/arguments.ts';
 import { isRetriedByClients } from '../commands/failures.ts';
-import { CONDITION_KIND, type CommandList, encodeCommandList } from '../commands/payload.ts';
+import {
+  CONDITION_KIND,
+  type CommandList,
+  encodeCommandList,
+  type ListCondition,
+} from '../commands/payload.ts';
 import {
   IS_STRING,
   LAST_PART_MAX,
@@ -40,7 +45,7 @@ export interface Stager {
 
 /** The protocol's outbox, as far as uploads use it. */
 export interface PieceOut {
-  pushPiece(connection: number, args: Arguments, reply: Reply): void;
+  pushPiece(connection: number, args: Arguments, reply: Reply, flags: number): void;
 }
 
 export interface StagedWord {
@@ -58,6 +63,8 @@ export class Upload {
   readonly pieceReply: Reply = () => {};
   /** The code with which a piece has failed first. */
   failure: ErrorCode | null = null;
+  /** The FLAG bits of its pieces' rows. */
+  flags = 0;
   /** The bytes of the words that are no strings. */
   sharedBytes = 0;
   readonly #connection: number;
@@ -126,8 +133,18 @@ export class Upload {
 
   /** Makes the request in `list`, which has no commands yet, take the staged words. */
   addTo(list: CommandList): void {
+    list.addCondition(this.condition);
+  }
+
+  get condition(): ListCondition {
     const key = this.#key.bytes.subarray(0, this.#key.used);
-    list.addCondition({ database: 0, kind: CONDITION_KIND.STAGED, revision: 0, key });
+    return { database: 0, kind: CONDITION_KIND.STAGED, revision: 0, key };
+  }
+
+  /** The value of a step with the flag STAGED that takes the latest word. */
+  stepValue(): Uint8Array {
+    const { bytes, used } = this.#key;
+    return concatBytes([this.#upload, bytes.subarray(used - 4, used)]);
   }
 
   drop(stager: Stager): void {
@@ -151,7 +168,7 @@ export class Upload {
     if (piece.used > 0 && this.failure === null) {
       args.use(piece.bytes);
       args.push(this.#pieceAt, piece.used - this.#pieceAt);
-      out.pushPiece(this.#connection, args, this.pieceReply);
+      out.pushPiece(this.#connection, args, this.pieceReply, this.flags);
       args.use(new Uint8Array(0));
     }
     piece.used = 0;

@@ -69,8 +69,11 @@ export const FEATURE = {
   REDIRECT: 2,
   /** As if every request carried FLAG.TYPED. */
   TYPED: 4,
+  /** Requests and replies may have long strings, and payloads of up to LONG_PAYLOAD_BYTES_MAX. */
+  LONG_FRAMES: 8,
 } as const;
-export const FEATURES_KNOWN = FEATURE.COMPLETION_ORDER | FEATURE.REDIRECT | FEATURE.TYPED;
+export const FEATURES_KNOWN =
+  FEATURE.COMPLETION_ORDER | FEATURE.REDIRECT | FEATURE.TYPED | FEATURE.LONG_FRAMES;
 /** The second byte of the requested features is the group whose leader the connection wants. */
 export const HOME_SHIFT = 8;
 
@@ -78,6 +81,10 @@ export const ROLE = { CLIENT: 0, PEER: 1 } as const;
 
 /** A longer payload counts as garbage and closes the connection. A shorter one can be skipped. */
 export const PAYLOAD_BYTES_MAX = 64 * 1024 * 1024;
+/** The highest value of `proto-max-bulk-len`. */
+export const STRING_BYTES_MAX = 512 * 1024 * 1024;
+/** The longest string, and the rest of its request. */
+export const LONG_PAYLOAD_BYTES_MAX = STRING_BYTES_MAX + 16 * 1024 * 1024;
 export const HELLO_BYTES_MAX = 1024;
 
 /** The longest buffered frame: a swap of maximum-size values in a session. */

@@ -59,7 +59,8 @@ export function writeResult(writer: FrameWriter, reply: ReplyView): void {
 }
 
 function detailOf({ status, source, valueAt, valueBytes }: ReplyView): string | null {
-  const isNamed = status === STATUS.VALUE_DAMAGED && valueBytes > 0;
+  const isNamed =
+    (status === STATUS.VALUE_DAMAGED || status === STATUS.TRANSACTION_TOO_LARGE) && valueBytes > 0;
   return isNamed ? decodeUtf8(source, valueAt, valueAt + valueBytes) : null;
 }
 

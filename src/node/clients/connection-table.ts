@@ -125,7 +125,7 @@ export class Connections {
       this.logins.accessControl.refusals,
     );
     this.stages = counter.stages;
-    this.outlets = new Outlets(this, options.net, options.limits, counter);
+    this.outlets = new Outlets(this, options, counter);
     this.#net = options.net;
     this.#access = options.access;
     this.#limits = options.limits;
@@ -197,6 +197,7 @@ export class Connections {
       resp.waiting?.review();
       resp.uploads?.close();
     }
+    connection.protocol.uploads?.close();
     this.#rows.delete(id);
   }
 
@@ -339,8 +340,7 @@ export class Connections {
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
     const connection = this.find(id);
     if (lane.status[row] === STATUS.PIECES_MISSING) this.refuse(id, slot, PIECES_MISSING);
-    if (lane.status[row] === STATUS.STREAMED)
-      this.outlets.complete(connection, slot, lane.value(row));
+    if (lane.status[row] === STATUS.STREAMED) this.outlets.complete(connection, slot, lane, row);
     if (connection?.slots.complete(slot, lane, row) !== true) return;
     connection.receipts?.completed(slot, lane, row);
     this.markDirty(connection);

@@ -304,7 +304,10 @@ function isIdle(connection: Connection, appliedIndex: number): boolean {
   return !hasUnreadInput(connection) && (lastEntries[CATALOG_GROUP] ?? 0) <= appliedIndex;
 }
 
-function hasUnreadInput({ protocol: { tail, backlog, skipBytes, resp } }: Connection): boolean {
+function hasUnreadInput({
+  protocol: { tail, backlog, skipBytes, long, resp },
+}: Connection): boolean {
+  if (long !== null) return true;
   if (tail.used > 0 || backlog.length > 0 || skipBytes > 0) return true;
   return resp !== null && (resp.flow !== 'open' || resp.parser.isSkipping);
 }

@@ -1,5 +1,5 @@
 /**
- * Writes streamed replies to Redis clients, as fast as those read them (ADR 0133).
+ * Writes streamed replies to clients, as fast as those read them (ADR 0133).
  *
  * 1. A reply begins when all earlier ones of its connection are sent. Later replies and pushes wait for its end.
  * 2. It pauses while its client has a window of bytes unread. Many clients write a whole pipeline before they
@@ -11,10 +11,12 @@ import { type Millis, NEVER } from '../../base/units.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import type { Loss } from '../../core/engine/moments/keeper.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
+import type { ResultLane } from '../../core/results.ts';
 import type { NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import { type Connection, unsentLimit } from './connection.ts';
 import type { Connections } from './connection-table.ts';
+import { FramedString } from './framed-string.ts';
 import type { ReplyCounter } from './reply-counter.ts';
 import { SLOT } from './slots.ts';
 
@@ -65,27 +67,39 @@ export class Outlets {
   /** Returns the source that the handle in a result names. The node sets it. */
   open: (handle: Uint8Array) => ReplySource = null!;
   readonly #connections: Connections;
+  readonly #nodeId: number;
   readonly #net: NetPort;
   readonly #limits: ConnectionLimits;
   readonly #counter: ReplyCounter;
 
   constructor(
     connections: Connections,
-    net: NetPort,
-    limits: ConnectionLimits,
+    { net, limits, nodeId }: { net: NetPort; limits: ConnectionLimits; nodeId: number },
     counter: ReplyCounter,
   ) {
     this.#connections = connections;
+    this.#nodeId = nodeId;
     this.#net = net;
     this.#limits = limits;
     this.#counter = counter;
   }
 
-  /** Takes the value of a result with the status STREAMED. */
-  complete(connection: Connection | null, slot: number, value: Uint8Array): void {
+  /** Takes a result with the status STREAMED. */
+  complete(connection: Connection | null, slot: number, lane: ResultLane, row: number): void {
+    const value = lane.value(row);
     const source = this.open(value.subarray(RESULT_HEAD_BYTES));
-    if (connection?.slots.isOpen(slot) === true) this.add(connection, slot, source, [value]);
-    else source.close();
+    if (connection?.slots.isOpen(slot) !== true) source.close();
+    else if (connection.protocol.resp !== null) this.add(connection, slot, source, [value]);
+    else {
+      const { slots } = connection;
+      const at = slots.at(slot);
+      const fields = {
+        seq: slots.seq[at]!,
+        staleMs: slots.staleMs[at]!,
+        revision: lane.revision[row]!,
+      };
+      this.add(connection, slot, new FramedString(source, this.#nodeId, fields), [value]);
+    }
   }
 
   /** The open request will be answered from `source`. Each of `results` starts with its hits and misses. */

@@ -41,6 +41,7 @@ export class PartialRequests {
     this.forget(connection);
     connection.heldBytes = heldBytes(state.tail, state.resp);
     if (state.http !== null) connection.heldBytes += state.http.heldBytes;
+    if (state.long !== null) connection.heldBytes += state.long.heldBytes;
     this.bytes += connection.heldBytes;
     while (this.bytes > this.#bytesMax) this.#refuse(this.#longestSilent(), now);
     return requests;

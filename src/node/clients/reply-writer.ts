@@ -17,10 +17,11 @@ import { errorWord } from '../../core/protocol/resp/activity/counts.ts';
 import { RespAnswers } from '../../core/protocol/resp/answer.ts';
 import type { Server } from '../../core/protocol/resp/server.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
-import { FLAG, isCall, REQUEST } from '../../core/protocol/wire.ts';
+import { FEATURE, FLAG, isCall, PAYLOAD_BYTES_MAX, REQUEST } from '../../core/protocol/wire.ts';
 import {
   framePlainResult,
   newReplyView,
+  RESULT_BYTES,
   type Request,
   type WelcomeFields,
   type WireMetrics,
@@ -89,6 +90,8 @@ export class ReplyWriter {
     if (resp !== null && slots.state[at] !== SLOT.KEPT) {
       this.#writeResp(connection, at);
       if (resp.longExec !== null && this.#beginBuilding(connection, slot)) return false;
+    } else if (connection.protocol.uploads !== null && isPiece(connection, slot)) {
+      slots.reply[at] = null;
     } else if (slots.state[at] !== SLOT.RESULT) {
       this.#sendFrames(connection.id);
       this.#writeOther(connection, at);
@@ -114,9 +117,10 @@ export class ReplyWriter {
   keep(connection: Connection, slot: number): void {
     const { slots } = connection;
     this.flush(connection.id);
-    const { resp } = connection.protocol;
-    if (resp === null) this.#writeResult(connection, slots.at(slot));
-    else this.#writeResp(connection, slots.at(slot));
+    const { resp, uploads } = connection.protocol;
+    if (resp !== null) this.#writeResp(connection, slots.at(slot));
+    else if (uploads !== null && isPiece(connection, slot)) slots.reply[slots.at(slot)] = null;
+    else this.#writeResult(connection, slots.at(slot));
     if (resp?.longExec && this.#beginBuilding(connection, slot)) return;
     slots.release(slots.at(slot));
     slots.setKept(slot, resp === null ? this.#writer.take() : this.#resp.out.arena.take().slice());
@@ -235,12 +239,25 @@ export class ReplyWriter {
     reply.valueAt = lane.valueAt[row]!;
     reply.valueBytes = lane.valueBytes[row]!;
     if (isCall(reply.command)) this.#takeReplies(slots, at);
+    else if (reply.command === REQUEST.PUT && reply.status === STATUS.VALUE) {
+      // The PUT of a long string has run as a transaction.
+      reply.status = STATUS.OK;
+      reply.valueBytes = 0;
+    }
     this.#note(slots, at);
     const error = resultError(slots, at);
     this.#counter.count(connection, at, error);
     if (error === 'ERR')
       this.#counter.refusals.addFromReply(reply.source, reply.valueAt, connection.protocol.login);
-    writeResult(this.#writer, reply);
+    const isTooLong =
+      RESULT_BYTES + reply.valueBytes > PAYLOAD_BYTES_MAX &&
+      (connection.protocol.features & FEATURE.LONG_FRAMES) === 0;
+    if (!isTooLong) writeResult(this.#writer, reply);
+    else {
+      const code = reply.revision === 0 ? 'TRANSACTION_TOO_LARGE' : 'APPLIED_RESULT_DROPPED';
+      const detail = 'this client takes results of 64 MiB; upgrade it';
+      writeFailure(this.#writer, reply, { code, detail });
+    }
   }
 
   /** Narrows the result of a call to its replies. */
@@ -317,6 +334,18 @@ export class ReplyWriter {
       writeWelcome(this.#writer, seq, { features, server: this.#local.server, ...ring });
     }
   }
+}
+
+/** Whether a native client's row gets no reply. The request behind a failed piece gets that piece's error. */
+function isPiece({ slots, protocol }: Connection, slot: number): boolean {
+  const at = slots.at(slot);
+  const reply = slots.reply[at]!;
+  if (reply === null) return false;
+  const error = slots.state[at] === SLOT.REDIRECT ? 'NOT_LEADER' : errorOf(slots, at);
+  const cause = protocol.uploads!.noteAnswer(reply, error);
+  if (cause !== null && cause !== 'piece') slots.failure[at] = { code: cause, detail: null };
+  if (!isCall(slots.command[at]!)) slots.reply[at] = null;
+  return cause === 'piece';
 }
 
 function errorOf(slots: Slots, at: number): string | null {

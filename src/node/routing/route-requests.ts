@@ -68,7 +68,8 @@ function routeRow(
   const slot = node.connections.openSlot(connection, row);
   const error = requests.error[row] ?? null;
   if (error !== null) {
-    refuseOne(node, connection.requester, slot, error);
+    if (reply?.detail === undefined) refuseOne(node, connection.requester, slot, error);
+    else connection.requester.refuse(slot, error, reply.detail);
   } else if (requests.operation[row] === 0) {
     if (reply?.asks === undefined) node.connections.answerLocally(connection, slot);
     else node.features.askPeers(node, connection, slot, reply.asks);

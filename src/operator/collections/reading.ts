@@ -1,6 +1,7 @@
 /** Reads a page of a collection, or finds again an element that a page had. */
 import { createHash } from 'node:crypto';
 import { ApexError, type RawReply } from '../../../clients/js/apex_kv.mjs';
+import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { StoredKey } from './stored-key.ts';
 import type { CollectionType, ConsumerGroup, Element, ElementWord } from './types.ts';
 
@@ -8,6 +9,8 @@ const PAGE_ELEMENTS = 50;
 /** A search visits at most so many pages of so many elements, and then returns its cursor. */
 const SEARCH = { pages: 16, elements: 12_800 };
 const SHOWN_BYTES = 256;
+/** An opened element has only the start of a word that the dashboard could not write back. */
+const START_BYTES = 8 * 1024;
 const SHOWN_WORDS = 16;
 const SHOWN_GROUPS = 100;
 const SCANS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' };
@@ -33,7 +36,7 @@ interface Page {
   readonly next: string | null;
 }
 
-/** A reply has at most 15 MiB, so a page of long elements has fewer. */
+/** A reply has a limit, so a page of long elements has fewer. */
 export async function readPage(key: StoredKey, query: Query, count = PAGE_ELEMENTS): Promise<Page> {
   const { type, from, match } = query;
   try {
@@ -162,7 +165,7 @@ export function elementOf(type: CollectionType, found: Found, isWhole: boolean):
     position,
     score,
     words: isWhole
-      ? words.map((word) => wordOf(word, word.length))
+      ? words.map((word) => wordOf(word, word.length > VALUE_BYTES_MAX ? START_BYTES : word.length))
       : words.slice(0, SHOWN_WORDS).map((word) => wordOf(word)),
     wordCount: words.length,
   };

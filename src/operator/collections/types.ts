@@ -28,7 +28,7 @@ export interface Descriptions {
 }
 
 export interface ElementWord {
-  /** In a page only its start. */
+  /** Only its start in a page, and if it has more than 8 MiB. */
   readonly base64: string;
   readonly bytes: number;
 }

@@ -1,4 +1,5 @@
 /** An HTTP response as a value. */
+import type { Readable } from 'node:stream';
 import { type ErrorCode, errorRow } from '../../base/errors.ts';
 import type { ErrorBody } from '../status/types.ts';
 
@@ -9,6 +10,8 @@ export interface Answer {
   readonly type: string;
   readonly body: string | Uint8Array;
   readonly headers?: Headers;
+  /** It takes the place of `body`, and `headers` has its length. */
+  readonly stream?: Readable;
 }
 
 export const COMMON_HEADERS: Headers = {

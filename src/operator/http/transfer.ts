@@ -8,6 +8,7 @@
  *    and the client could lose the response. So the rest is read and dropped, for a limited time.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { pipeline, type Writable } from 'node:stream';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { type Answer, COMMON_HEADERS, malformed, refusal } from './answer.ts';
@@ -41,8 +42,11 @@ export class Transfer {
     this.#awaitsContinue = awaitsContinue;
   }
 
-  /** The whole body, or the refusal to send. */
-  async readBody({ bytesMax, code, detail }: BodyLimit): Promise<Buffer | Answer> {
+  /** The whole body, or the refusal to send. With `target`, the body goes there at its pace, until it closes. */
+  async readBody(
+    { bytesMax, code, detail }: BodyLimit,
+    target: Writable | null = null,
+  ): Promise<Buffer | Answer> {
     const request = this.#response.req;
     const tooLong = refusal(413, code, detail);
     if (Number(request.headers['content-length']) > bytesMax) return tooLong;
@@ -54,7 +58,6 @@ export class Transfer {
       const wait = () => this.#clock.after(STALL_MS, () => finish(STALLED));
       let cancel = wait();
       const take = (chunk: Buffer): void => {
-        chunks.push(chunk);
         bytes += chunk.length;
         if (bytes > bytesMax) finish(tooLong);
         else if (bytes >= bytesWanted) {
@@ -62,20 +65,32 @@ export class Transfer {
           cancel();
           cancel = wait();
         }
+        if (target === null) chunks.push(chunk);
+        else if (!target.write(chunk)) {
+          cancel();
+          request.pause();
+        }
+      };
+      const drained = (): void => {
+        cancel();
+        cancel = wait();
+        request.resume();
       };
       const ended = (): void => finish(Buffer.concat(chunks));
       const closed = (): void => finish(CUT_OFF);
       const finish = (result: Buffer | Answer): void => {
         cancel();
         request.off('data', take).off('end', ended).off('close', closed);
+        target?.off('drain', drained).off('close', closed);
         resolve(result);
       };
+      target?.on('drain', drained).on('close', closed);
       request.on('data', take).on('end', ended).on('close', closed);
     });
   }
 
   /** Node omits the body of a response to HEAD. */
-  send({ status, type, body, headers }: Answer): void {
+  send({ status, type, body, headers, stream }: Answer): void {
     const response = this.#response;
     const request = response.req;
     const isEarly = hasBody(request) && !request.complete && !request.destroyed;
@@ -86,6 +101,12 @@ export class Transfer {
       ...headers,
       ...(isEarly ? { connection: 'close' } : {}),
     });
+    if (stream !== undefined && request.method !== 'HEAD') {
+      // A failure closes the socket, so the client sees a body that is too short.
+      pipeline(stream, response, () => {});
+      return;
+    }
+    stream?.destroy();
     if (!isEarly) {
       response.end(body);
       return;

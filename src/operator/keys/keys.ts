@@ -5,9 +5,11 @@
  *    linearizable, forwarded, checked and limited like all others.
  * 2. A key's revision is its ETag, which makes If-Match a compare-and-swap.
  * 3. A value is always sent as plain bytes, so that no browser renders it.
+ * 4. A long string passes through in pieces (long-strings.ts).
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
+import type { Duplex } from 'node:stream';
 import {
   ApexError,
   type Command,
@@ -20,7 +22,9 @@ import { AccessError } from '../../client/access.ts';
 import type { Connector } from '../../client/connector.ts';
 import { KEY_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
-import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { STRING_BYTES_MAX } from '../../core/protocol/wire.ts';
+import { CONDITION, EXPIRY, TX } from '../../core/transaction.ts';
+import { DATABASES, STATUS, VALUE_BYTES_MAX } from '../../core/types.ts';
 import {
   type Answer,
   json,
@@ -38,16 +42,22 @@ import { bytesParameter, encodeKey, keyIn } from '../http/key-text.ts';
 import { type Exchange, READING, type Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import { explainDenial } from './denials.ts';
+import { LongLink } from './long-strings.ts';
 import { scanType } from './typed-scan.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
 
-/** The requests for keys in progress. Each may hold a value of 8 MiB. */
+/** The requests for keys in progress. Each may hold a value of 15 MiB. */
 export const REQUESTS_MAX = 32;
 const VISITS_DEFAULT = 1000;
 export const VALUE_LIMIT: BodyLimit = {
   bytesMax: VALUE_BYTES_MAX,
   code: 'VALUE_TOO_LARGE',
-  detail: 'a value has at most 8 MiB',
+  detail: 'a document, and a body without Content-Length, have at most 8 MiB',
+};
+const STRING_LIMIT: BodyLimit = {
+  bytesMax: STRING_BYTES_MAX,
+  code: 'VALUE_TOO_LARGE',
+  detail: 'a string has at most 512 MiB',
 };
 
 export const BAD_TTL = malformed(
@@ -66,6 +76,8 @@ const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
 export interface KeyExchange extends Exchange {
   readonly connector: Connector;
   readonly caller: Caller;
+  /** Opens a connection to this node as the caller. */
+  readonly openStream: () => Duplex;
 }
 
 export type InDatabase = (exchange: KeyExchange, db: number) => Promise<Answer>;
@@ -85,7 +97,8 @@ export class Keys {
       if (typeof db !== 'number') return db;
       const connector = this.#connectors.of(caller!);
       const isRead = READING.includes(exchange.request.method!);
-      const own = { ...exchange, connector, caller: caller! };
+      const openStream = () => this.#connectors.stream(caller!);
+      const own = { ...exchange, connector, caller: caller!, openStream };
       return this.guarded(
         () => work(own, db).catch((error) => explainDenial(error, own, db)),
         isRead,
@@ -151,18 +164,33 @@ export async function listKeys(
   return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
 }
 
-async function read(
-  db: number,
-  key: Uint8Array,
-  { connector, caller }: KeyExchange,
-): Promise<Answer> {
+async function read(db: number, key: Uint8Array, exchange: KeyExchange): Promise<Answer> {
+  const { connector, caller } = exchange;
   const reads: Command[] = [{ op: 'get', key }];
   if (mayRun(caller.user.rights, 'ttl')) reads.push({ op: 'ttl', key });
-  const { results } = await connector.client.transaction([], reads, { db });
-  const [entry, ttl] = results;
+  const result = await connector.client.transaction([], reads, { db }).catch((error) => {
+    if (error instanceof ApexError && error.code === 'TRANSACTION_TOO_LARGE') return null;
+    throw error;
+  });
+  if (result === null) {
+    const ttlMs = reads.length > 1 ? await connector.client.ttl(key, { db }) : null;
+    return await readLong(new LongLink(exchange.openStream(), db), key, ttlMs ?? 0);
+  }
+  const [entry, ttl] = result.results;
   if (entry?.type) return wrongType(entry.type);
   if (!entry?.value) return MISSING;
   return valueAnswer(entry.value, entry.revision, Number(ttl?.value));
+}
+
+async function readLong(link: LongLink, key: Uint8Array, ttlMs: number): Promise<Answer> {
+  const found = await link.get(key);
+  if ('code' in found || found.status !== STATUS.VALUE) {
+    link.stream.destroy();
+    return 'code' in found ? refusalOf(found) : MISSING;
+  }
+  const answer = valueAnswer(new Uint8Array(0), found.revision, Number.isFinite(ttlMs) ? ttlMs : 0);
+  const stream = link.body(found.bytes);
+  return withHeaders({ ...answer, stream }, { 'content-length': `${found.bytes}` });
 }
 
 /** A `ttlMs` that is not positive means no expiry. */
@@ -175,29 +203,58 @@ export function valueAnswer(value: Uint8Array, revision: number, ttlMs: number):
   return { status: 200, type: 'application/octet-stream', body: value, headers };
 }
 
-async function change(
-  db: number,
-  key: Uint8Array,
-  { request, transfer, query, connector, caller }: KeyExchange,
-): Promise<Answer> {
-  const value = await transfer.readBody(VALUE_LIMIT);
-  if ('status' in value) return value;
-  if (!caller.isValid()) return LOGIN_ENDED;
+async function change(db: number, key: Uint8Array, exchange: KeyExchange): Promise<Answer> {
+  const { request, transfer, query, connector, caller } = exchange;
   const condition = conditionOf(request.headers);
   const expiry = expiryOf(query.get('ttlMs'));
   if (typeof condition === 'string') return malformed(condition);
   if (expiry === null) return BAD_TTL;
+  if (request.method === 'PUT' && Number(request.headers['content-length']) > VALUE_BYTES_MAX)
+    return await putLong(exchange, db, { key, condition, expiry });
+  const value = await transfer.readBody(VALUE_LIMIT);
+  if ('status' in value) return value;
+  if (!caller.isValid()) return LOGIN_ENDED;
   const command: Command =
     request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
   const conditions = condition === null ? [] : [{ key, ...condition }];
   const { client } = connector;
   const { succeeded, revision, results } = await client.transaction(conditions, [command], { db });
-  if (!succeeded) {
-    const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
-    return refusal(412, 'CONDITION_FAILED', `the key ${found}`);
+  return results[0]?.status === 'NOT_FOUND' ? MISSING : changed(succeeded, revision);
+}
+
+function changed(hasSucceeded: boolean, revision: number): Answer {
+  if (hasSucceeded) return withHeaders(json(200, { revision }), { etag: `"${revision}"` });
+  const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
+  return refusal(412, 'CONDITION_FAILED', `the key ${found}`);
+}
+
+async function putLong(
+  { request, transfer, caller, openStream }: KeyExchange,
+  db: number,
+  { key, condition, expiry }: { key: Uint8Array; condition: Condition | null; expiry: PutExpiry },
+): Promise<Answer> {
+  const bytes = Number(request.headers['content-length']);
+  if (bytes > STRING_LIMIT.bytesMax) return refusal(413, STRING_LIMIT.code, STRING_LIMIT.detail);
+  const second = condition?.is === 'revision' ? condition.revision : 0;
+  const checks = (condition === null ? [] : [condition]).map(({ is }) => {
+    const kind = CONDITION[is.toUpperCase() as 'ABSENT' | 'PRESENT' | 'REVISION'];
+    return { operation: TX.CHECK, condition: kind, second, key };
+  });
+  const kind = expiry.keepTtl ? EXPIRY.KEEP : expiry.ttlMs ? EXPIRY.AFTER : EXPIRY.NONE;
+  const link = new LongLink(openStream(), db);
+  const put = link.beginPut(checks, { key, expiry: kind, number: expiry.ttlMs ?? 0 }, bytes);
+  try {
+    // The node may refuse the request before the body has arrived.
+    const body = await Promise.race([transfer.readBody(STRING_LIMIT, link.stream), put.outcome]);
+    if ('type' in body) return body;
+    if (!caller.isValid()) return LOGIN_ENDED;
+    put.commit();
+    const outcome = await put.outcome;
+    if ('code' in outcome) return refusalOf(outcome);
+    return changed(outcome.status === STATUS.VALUE, outcome.revision);
+  } finally {
+    link.stream.destroy();
   }
-  if (results[0]?.status === 'NOT_FOUND') return MISSING;
-  return withHeaders(json(200, { revision }), { etag: `"${revision}"` });
 }
 
 export function databaseIn(query: URLSearchParams): number | Answer {
@@ -227,7 +284,8 @@ export function expiryOf(text: string | null): PutExpiry | null {
 }
 
 /** The client has a few codes of its own, for bad arguments and for a closed client. */
-function refusalOf({ code, detail }: ApexError | AccessError): Answer {
+function refusalOf({ code, detail }: { code: string; detail: string }): Answer {
+  if (code === 'VALUE_TOO_LARGE') return refusal(413, code, detail);
   if (isErrorCode(code))
     return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
   if (code === 'BAD_ARGUMENT') return malformed(detail);

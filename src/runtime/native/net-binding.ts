@@ -10,7 +10,7 @@
  */
 
 import { PEER_FRAME_BYTES_MAX, PEER_VERSION } from '../../core/protocol/peer-frame.ts';
-import { KEPT_FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/protocol/wire.ts';
+import { KEPT_FRAME_BYTES_MAX, LONG_PAYLOAD_BYTES_MAX } from '../../core/protocol/wire.ts';
 import { KEEP_ALIVE_MS, SOCKETS_MAX } from '../net/listeners.ts';
 import { HANDSHAKE_WITHIN_MS } from '../tls/node-tls.ts';
 import type { NativeTlsSettings } from './tls.ts';
@@ -126,7 +126,7 @@ export const pollerConfig = (silentMs: number, lingerMs: number): Float64Array =
     128 * KIB, // bytes read per connection and wake-up
     QUEUE_BYTES_MAX,
     Math.min(64 * KIB, KEPT_FRAME_BYTES_MAX), // client frames that are held back until whole
-    PAYLOAD_BYTES_MAX,
+    LONG_PAYLOAD_BYTES_MAX,
     256 * KIB, // the same for peer frames
     PEER_FRAME_BYTES_MAX,
     PEER_VERSION,

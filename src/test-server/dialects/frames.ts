@@ -12,7 +12,7 @@ import {
   FRAME_HEADER_BYTES,
   FRAME_MAGIC,
   isCall,
-  PAYLOAD_BYTES_MAX,
+  LONG_PAYLOAD_BYTES_MAX,
   REPLY,
   REQUEST,
   SESSION_PREFIX_BYTES,
@@ -56,7 +56,7 @@ export class FrameDialect implements Dialect {
     if (this.#isBroken) return opaque(source);
     if (source.length < FRAME_HEADER_BYTES) return null;
     const payloadBytes = getU32BE(source, 8);
-    this.#isBroken = getU32BE(source, 0) !== FRAME_MAGIC || payloadBytes > PAYLOAD_BYTES_MAX;
+    this.#isBroken = getU32BE(source, 0) !== FRAME_MAGIC || payloadBytes > LONG_PAYLOAD_BYTES_MAX;
     if (this.#isBroken) return opaque(source);
     if (source.length < FRAME_HEADER_BYTES + payloadBytes) return null;
     return this.#requestOf(source.subarray(0, FRAME_HEADER_BYTES + payloadBytes));

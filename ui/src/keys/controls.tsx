@@ -110,7 +110,7 @@ export function DeleteButton({ what, name, along, onDelete }: DeleteProps) {
   );
 }
 
-export function download(key: string, value: Bytes): void {
+export function download(key: string, value: Bytes | Blob): void {
   const href = URL.createObjectURL(new Blob([value], { type: 'application/octet-stream' }));
   Object.assign(document.createElement('a'), {
     href,

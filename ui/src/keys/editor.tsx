@@ -1,5 +1,6 @@
 /** Edits one string or JSON document. saving.ts has the rules of a save. */
 import { useEffect, useState } from 'preact/hooks';
+import { STRING_BYTES_MAX } from '../../../src/core/protocol/wire.ts';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { KeyFacts } from '../../../src/operator/collections/types.ts';
 import { errorBody } from '../../../src/operator/http/answer.ts';
@@ -13,8 +14,8 @@ import { ConflictView } from './conflict.tsx';
 import { download, Expiry } from './controls.tsx';
 import { DeleteKey } from './delete-key.tsx';
 import type { KeyViewProps } from './key-view.ts';
-import { type Conflict, type Draft, draftOf, isChanged, save } from './saving.ts';
-import { ABSENT, type Entry, read, type Ttl } from './store.ts';
+import { type Conflict, type Draft, draftOf, isChanged, save, showsStart } from './saving.ts';
+import { ABSENT, type Entry, read, readWhole, type Ttl } from './store.ts';
 import { forgetNewKey, newKeySlot, slotOf, unsavedEdits } from './unsaved.ts';
 import { useFollowing } from './use-following.ts';
 import { Value } from './value.tsx';
@@ -91,11 +92,27 @@ function useEditing({ place, isNew, version, onChange, onOtherType }: EditorProp
     if (isNew) replaceQuery({ key, new: null });
   };
   const upload = async (file: File): Promise<void> => {
-    const isTooLarge = file.size > VALUE_BYTES_MAX;
-    setError(isTooLarge ? errorBody('VALUE_TOO_LARGE', 'a value has at most 8 MiB') : null);
+    const bytesMax = place.isDocument ? VALUE_BYTES_MAX : STRING_BYTES_MAX;
+    const isTooLarge = file.size > bytesMax;
+    const limit = `an upload has at most ${size(bytesMax)}`;
+    setError(isTooLarge ? errorBody('VALUE_TOO_LARGE', limit) : null);
     if (!isTooLarge) edit({ ...draft!, value: new Uint8Array(await file.arrayBuffer()) });
   };
-  return { draft, conflict, error, isBusy, isSaved, edit, load, store, takeTheirs, upload };
+  const saveAsFile = () =>
+    attempt(async () => download(key, showsStart(draft!) ? await readWhole(place) : draft!.value));
+  return {
+    draft,
+    conflict,
+    error,
+    isBusy,
+    isSaved,
+    edit,
+    load,
+    store,
+    takeTheirs,
+    upload,
+    saveAsFile,
+  };
 }
 
 export function Editor(props: EditorProps) {
@@ -122,10 +139,13 @@ export function Editor(props: EditorProps) {
           <small role="status">{summaryOf(draft, isSaved)}</small>
           <fieldset class="draft" disabled={isBusy}>
             <Value
+              key={showsStart(draft)}
               value={draft.value}
-              isDocument={props.place.isDocument === true}
+              isDocument={props.place.isDocument === true && !showsStart(draft)}
               isNew={props.isNew}
-              onEdit={isWritable ? (value) => edit({ ...draft, value }) : null}
+              onEdit={
+                isWritable && !showsStart(draft) ? (value) => edit({ ...draft, value }) : null
+              }
             />
             <Expiry
               expiresAt={draft.base.expiresAt}
@@ -144,7 +164,9 @@ function summaryOf(draft: Draft, isSaved: boolean): string {
   const { revision } = draft.base;
   const stored = revision === 0 ? 'not in the store' : `revision ${count(revision)}`;
   const state = isChanged(draft) ? ' · not saved' : isSaved ? ' · saved' : '';
-  return `${size(draft.value.length)} · ${stored}${state}`;
+  const shown = size(draft.value.length);
+  if (!showsStart(draft)) return `${shown} · ${stored}${state}`;
+  return `${size(draft.base.cutFrom!)} · ${stored}${state} · showing the first ${shown}`;
 }
 
 function Actions(props: EditorProps & { draft: Draft; editing: ReturnType<typeof useEditing> }) {
@@ -170,7 +192,7 @@ function Actions(props: EditorProps & { draft: Draft; editing: ReturnType<typeof
       )}
       {isWritable && <FileButton text="Upload" onFile={editing.upload} />}
       {exists && (
-        <button type="button" onClick={() => download(place.key, draft.value)}>
+        <button type="button" onClick={editing.saveAsFile}>
           Download
         </button>
       )}

@@ -8,6 +8,7 @@
  */
 import { type Change, type Comparison, changesOf } from './json-changes.ts';
 import {
+  ABSENT,
   type Bytes,
   type Entry,
   expire,
@@ -44,6 +45,10 @@ export const draftOf = (base: Entry): Draft => ({
 export const isChanged = ({ base, value, ttl }: Draft): boolean =>
   value !== base.value || ttl !== draftOf(base).ttl;
 
+/** The draft has only the start of a long value, which must never be written. */
+export const showsStart = ({ base, value }: Draft): boolean =>
+  base.cutFrom !== null && value === base.value;
+
 const exists = ({ revision }: Entry): boolean => revision !== 0;
 
 const areEqual = (left: Bytes, right: Bytes): boolean =>
@@ -58,7 +63,13 @@ export async function save(
   const seen = answered?.theirs ?? draft.base;
   // An expiry that the user has left alone stays as others have set it.
   const ttl = exists(seen) && draft.ttl === draftOf(seen).ttl ? 'keep' : draft.ttl;
-  if (answered === null && exists(seen) && areEqual(draft.value, seen.value)) {
+  if (showsStart(draft)) return (await expire(place, ttl)) ?? ABSENT;
+  if (
+    answered === null &&
+    exists(seen) &&
+    seen.cutFrom === null &&
+    areEqual(draft.value, seen.value)
+  ) {
     const saved = await expire(place, ttl);
     if (saved !== null) return saved;
   }
@@ -82,7 +93,8 @@ export async function save(
 
 /** Null: only the whole document can be replaced. */
 function changesIn({ base, value }: Draft, theirs: Entry): Change[] | null {
-  const mine = exists(base) && exists(theirs) ? documentTextOf(value) : null;
+  const areWhole = (base.cutFrom ?? theirs.cutFrom) === null;
+  const mine = exists(base) && exists(theirs) && areWhole ? documentTextOf(value) : null;
   const stored = (entry: Entry): string => new TextDecoder().decode(entry.value);
   return mine === null ? null : changesOf(stored(base), mine, stored(theirs));
 }
@@ -103,7 +115,9 @@ const isDecided = ({ path, stored }: Comparison, answered: Conflict | null): boo
 /** A decision about some members does not cover the whole value. */
 function mayReplace(theirs: Entry, seen: Entry, answered: Conflict | null): boolean {
   if (exists(theirs) !== exists(seen) || (answered?.members ?? null) !== null) return false;
-  return answered?.isRepeated === true || areEqual(theirs.value, seen.value);
+  if (answered?.isRepeated === true) return true;
+  const areWhole = (theirs.cutFrom ?? seen.cutFrom) === null;
+  return areWhole ? areEqual(theirs.value, seen.value) : theirs.revision === seen.revision;
 }
 
 /** The members of `forced` are written whatever they hold. */

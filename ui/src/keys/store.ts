@@ -1,4 +1,5 @@
 /** The page's calls to the store. Keys are percent-encoded throughout. */
+import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type {
   Descriptions,
   ElementChange,
@@ -7,18 +8,26 @@ import type {
 import type { Branches, KeyPage, RangeView } from '../../../src/operator/keys/types.ts';
 import { ApiError, call, callJson } from '../api.ts';
 import { canonicalKey } from './names.ts';
+import { PREVIEW_BYTES } from './value-text.ts';
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
 export interface Entry {
   readonly value: Bytes;
+  /** The size of a long value, of which `value` is only the start. Null: `value` is whole. */
+  readonly cutFrom: number | null;
   /** 0: the key does not exist. */
   readonly revision: number;
   /** By the browser's clock. Null: never. */
   readonly expiresAt: number | null;
 }
 
-export const ABSENT: Entry = { value: new Uint8Array(0), revision: 0, expiresAt: null };
+export const ABSENT: Entry = {
+  value: new Uint8Array(0),
+  cutFrom: null,
+  revision: 0,
+  expiresAt: null,
+};
 
 export interface Place {
   readonly db: number;
@@ -38,12 +47,32 @@ function unless<Value>(code: string, value: Value) {
   };
 }
 
+/** Cancels the rest of the response. The start does not end within a character. */
+async function startOf({ body }: Response): Promise<Bytes> {
+  const reader = body!.getReader();
+  const start = new Uint8Array(PREVIEW_BYTES + 1);
+  for (let at = 0; at < start.length;) {
+    const part = (await reader.read()).value!.subarray(0, start.length - at);
+    start.set(part, at);
+    at += part.length;
+  }
+  await reader.cancel();
+  let end = PREVIEW_BYTES;
+  while (end > PREVIEW_BYTES - 3 && (start[end]! & 0xc0) === 0x80) end--;
+  return start.slice(0, end);
+}
+
+export const readWhole = async (place: Place): Promise<Blob> => (await call(pathOf(place))).blob();
+
 export async function read(place: Place): Promise<Entry> {
   const response = await call(pathOf(place)).catch(unless('NOT_FOUND', null));
   if (response === null) return ABSENT;
   const ttlMs = response.headers.get('x-apex-ttl-ms');
+  const bytes = Number(response.headers.get('content-length'));
+  const isLong = bytes > VALUE_BYTES_MAX;
   return {
-    value: new Uint8Array(await response.arrayBuffer()),
+    value: isLong ? await startOf(response) : new Uint8Array(await response.arrayBuffer()),
+    cutFrom: isLong ? bytes : null,
     revision: Number(response.headers.get('etag')?.replace(/\D/g, '')),
     expiresAt: ttlMs === null ? null : Date.now() + Number(ttlMs),
   };
@@ -77,7 +106,7 @@ export async function write(
   // The store has made the text compact.
   if (place.isDocument) return await read(place);
   const expiresAt = ttl === 'keep' ? base.expiresAt : ttl && Date.now() + ttl;
-  return { value, revision: answer.revision, expiresAt };
+  return { value, cutFrom: null, revision: answer.revision, expiresAt };
 }
 
 /** Returns the document as it is stored, or null if it lacks something that is expected. */

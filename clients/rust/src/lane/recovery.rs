@@ -122,6 +122,7 @@ impl Lane {
     fn on_greeting(&mut self, header: Header, reply: Reply, now: Instant) {
         let Some(connection) = &mut self.connection else { return };
         if let Reply::Answer(welcome @ Answer { kind: wire::REPLY_WELCOME, .. }) = &reply {
+            connection.takes_long = welcome.features & wire::FEATURE_LONG_FRAMES != 0;
             self.route.members.note_groups(welcome.status, &welcome.value);
         }
         match (reply, connection.channel.login.take()) {

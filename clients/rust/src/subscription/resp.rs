@@ -2,7 +2,7 @@
 
 use crate::{Error, Result};
 
-const VALUE_BYTES_MAX: usize = 64 << 20;
+const VALUE_BYTES_MAX: usize = 528 << 20;
 
 /// A reply or a push.
 pub struct Value<'a> {

@@ -114,7 +114,8 @@ export class StreamedRead implements AdoptedRead, MomentReader, Lender {
     putU32BE(value, 0, draft.hits);
     putU32BE(value, 4, draft.misses);
     value.set(handle, RESULT_HEAD_BYTES);
-    lane.push(STATUS.STREAMED, 0, value, 0, value.length);
+    // A native client's GET returns its key's revision.
+    lane.push(STATUS.STREAMED, this.#named[0]?.key.revision ?? 0, value, 0, value.length);
   }
 
   /** Whether the next slice must wait for the repair of a value. */

@@ -42,6 +42,7 @@ import { writeKey } from './key-writes.ts';
 import { count, randomKey, scan } from './listing.ts';
 import { hasOversizedRecord } from './long-keys.ts';
 import { PHASE, RUN } from './progress.ts';
+import { StagedWords } from './staged-words.ts';
 
 const NONE = new Uint8Array(0);
 const PREFETCHED_STEPS_MIN = 4;
@@ -60,10 +61,13 @@ export function runTransaction(
   { operation, valueAt, valueBytes }: CommandView,
   lane: ResultLane,
 ): void {
-  const { command, progress } = state.scratch.transaction;
+  const { command, draft, progress } = state.scratch.transaction;
   const end = valueAt + valueBytes;
   const fault = command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION);
-  if (fault !== null || (command.hasRequired && !hasCapability(state, SINCE.requiredWrites))) {
+  const isTooNew =
+    (command.hasRequired && !hasCapability(state, SINCE.requiredWrites)) ||
+    (command.hasStaged && !hasCapability(state, SINCE.largeValues));
+  if (fault !== null || isTooNew) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     command.release();
     return;
@@ -71,6 +75,15 @@ export function runTransaction(
   command.begin(bytes, valueAt, end);
   beginTransaction(state, operation === OPERATION.TRANSACTION);
   progress.stepsLeft = command.commands;
+  if (command.hasStaged) {
+    progress.staged = StagedWords.ofSteps(draft, command);
+    command.begin(bytes, valueAt, end);
+    if (progress.staged === null) {
+      lane.push(STATUS.PIECES_MISSING, 0, NONE, 0, 0);
+      endTransaction(state.scratch.transaction, lane);
+      return;
+    }
+  }
   continueTransaction(state, lane);
 }
 
@@ -92,8 +105,12 @@ export function beginTransaction(state: StoreState, isLogged: boolean): void {
 
 export function continueTransaction(state: StoreState, lane: ResultLane): void {
   const context = state.scratch.transaction;
-  if (!advance(state, context, lane)) return;
+  if (advance(state, context, lane)) endTransaction(context, lane);
+}
+
+function endTransaction(context: TxContext, lane: ResultLane): void {
   context.progress.phase = PHASE.IDLE;
+  context.progress.staged = null;
   endDraft(context, lane);
 }
 

@@ -14,6 +14,8 @@ import { blockBytesIn, lengthOfBlocks, readBlocks } from '../../commands/cells/b
 import type { Collection } from '../../commands/collection.ts';
 import { ASKS } from '../../commands/payload.ts';
 import { IS_STRING, partName, SHARED_PART, STAGED_WORD, UPLOAD } from '../../commands/pieces.ts';
+import { TX_FLAG } from '../../transaction.ts';
+import type { TxReader } from '../../transaction-reader.ts';
 import { CATALOG } from '../../types.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
@@ -30,7 +32,7 @@ export function findPart(draft: Draft, upload: Uint8Array, part: number): DraftK
 
 export class StagedWords implements Staged {
   /** The words of all commands, back to back. A string that stays in its blocks has one byte here. */
-  buffer = new Uint8Array(0);
+  buffer: Uint8Array = new Uint8Array(0);
   /** The parts of rule 3, by the offset of that byte. */
   readonly #strings = new Map<number, DraftKey>();
   readonly #draft: Draft;
@@ -46,6 +48,21 @@ export class StagedWords implements Staged {
   constructor(draft: Draft, key: Uint8Array) {
     this.#draft = draft;
     this.#key = key;
+  }
+
+  /** The strings of a native transaction, whose reader stands at its start. Null: rule 1 refuses it. */
+  static ofSteps(draft: Draft, step: TxReader): StagedWords | null {
+    const staged = new StagedWords(draft, step.bytes);
+    staged.buffer = step.bytes;
+    while (step.next()) {
+      if (step.flags !== TX_FLAG.STAGED) continue;
+      const upload = step.bytes.subarray(step.valueAt);
+      const length = getU32BE(upload, UPLOAD.BYTES) - IS_STRING;
+      const part = staged.#part(upload[UPLOAD.LAST_PART]!, length, upload);
+      if (part === null) return null;
+      staged.#strings.set(step.valueAt, part);
+    }
+    return staged;
   }
 
   /** Call it until it has not paused. `list` stands before its first command. */
@@ -74,7 +91,7 @@ export class StagedWords implements Staged {
 
   /** The part that has the value of a step, or null if the value is in `source` itself. */
   stringAt(source: Uint8Array, at: number, bytes: number): DraftKey | null {
-    return source === this.buffer && bytes === 1 ? (this.#strings.get(at) ?? null) : null;
+    return source === this.buffer && bytes > 0 ? (this.#strings.get(at) ?? null) : null;
   }
 
   /** Removes the strings that no key has taken over, because a condition of their command has failed. */
@@ -132,8 +149,8 @@ export class StagedWords implements Staged {
   }
 
   /** Null: the part is missing, or has another length. */
-  #part(number: number, length: number): DraftKey | null {
-    const part = findPart(this.#draft, this.#key, number);
+  #part(number: number, length: number, upload = this.#key): DraftKey | null {
+    const part = findPart(this.#draft, upload, number);
     return part.exists && lengthOfBlocks(this.#draft.collections.of(part)) === length ? part : null;
   }
 

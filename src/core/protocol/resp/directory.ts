@@ -60,6 +60,8 @@ export type Answers = ReadonlyMap<number, string | null>;
 
 /** The node holds it back until others have answered, and its reply may ask again. Inside EXEC it runs as it is. */
 export interface AskingReply extends Reply {
+  /** For an error row: the sentence of its refusal. */
+  readonly detail?: string | undefined;
   readonly asks?: { readonly question: Question; readonly reply: (answers: Answers) => Reply };
 }
 

@@ -46,6 +46,11 @@ type Role = 'kept' | 'string' | 'value' | 'name';
 const tooLarge = (code: ErrorCode, detail: string): Reply =>
   error(withDetail(failureText(code), detail));
 
+export const stringLimitName = ({ featureLevel }: Pick<Settings, 'featureLevel'>): string =>
+  featureLevel < SINCE.largeValues
+    ? `the limit below feature level ${SINCE.largeValues}`
+    : 'proto-max-bulk-len';
+
 export class LongCommand implements ArrivingCommand {
   readonly #count: number;
   readonly #settings: Pick<Settings, 'named' | 'featureLevel'>;
@@ -128,9 +133,7 @@ export class LongCommand implements ArrivingCommand {
     if (role === 'value') bytesMax = valueBytesMaxOf(settings);
     if (bytes > bytesMax) {
       let limit = role === 'value' ? 'a quarter of request-memory' : 'the limit of this word';
-      if (bytesMax === stringBytesMax) limit = 'proto-max-bulk-len';
-      if (settings.featureLevel < SINCE.largeValues)
-        limit = `the limit below feature level ${SINCE.largeValues}`;
+      if (bytesMax === stringBytesMax) limit = stringLimitName(settings);
       return tooLarge(
         'VALUE_TOO_LARGE',
         `${limit} is ${bytesMax} bytes, and the word has ${bytes}`,

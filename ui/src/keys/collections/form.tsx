@@ -113,12 +113,15 @@ export function ElementForm(props: FormProps) {
   const { type, kind } = subject;
   const element = kind === 'element' ? subject.element : null;
   const isEntry = type === 'stream' && element !== null;
-  const isFixed = isEntry || !isWritable;
+  // The page has only the start of such a word, which must never be written.
+  const isCut = element?.words.some(({ bytes }) => bytes > VALUE_BYTES_MAX) === true;
+  const isFixed = isEntry || isCut || !isWritable;
   const isReady =
     kind === 'key' ? subject.canSave && !Number.isNaN(draft.ttl) : element === null || isChanged;
   const heading = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => void (kind !== 'key' && heading.current?.focus()), []);
   const value = draft.words[draft.shown]!;
+  const bytes = isCut ? element.words[draft.shown]!.bytes : value.length;
   return (
     <>
       {error !== null && <Failure error={error} />}
@@ -128,7 +131,8 @@ export function ElementForm(props: FormProps) {
             {titleOf(subject)}
           </h3>
           <small>
-            {size(value.length)}
+            {size(bytes)}
+            {bytes > value.length && ` · showing the first ${size(value.length)}`}
             {isChanged && ' · not saved'}
           </small>
         </div>
@@ -159,7 +163,7 @@ export function ElementForm(props: FormProps) {
             </button>
           )}
           {!isFixed && <FileButton text="Upload" onFile={upload} />}
-          {element !== null && (
+          {element !== null && bytes === value.length && (
             <button type="button" onClick={() => download(place.key, value)}>
               Download
             </button>

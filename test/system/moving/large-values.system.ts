@@ -27,7 +27,11 @@ const VALUE_BYTES = 17 * MIB;
 /** Only catches hangs. */
 const COPY_MS_MAX = 900_000;
 const NOISE = randomBytes(VALUE_BYTES);
-const REDIS_FLAGS = ['--repl-diskless-sync-delay', '0', '--proto-max-bulk-len', '1gb'];
+/** Redis sends nothing while it tries to compress the large bitmap, which a busy machine makes look like an outage. */
+const REDIS_FLAGS = [
+  ...['--repl-diskless-sync-delay', '0', '--repl-timeout', '900'],
+  ...['--rdbcompression', sized('yes', 'yes', 'no')],
+];
 
 const textOfLength = (bytes: number): string => 'large '.repeat(bytes / 6);
 
@@ -209,7 +213,7 @@ systemTest(
     await site.kv(['export', pathOf('all.rdb')]);
     await site.kv(['backup', 'create', pathOf('all.apexkv')]);
     await site.kv(['export', pathOf('all.jsonl')]);
-    await site.kv(['export', pathOf('scanned.jsonl'), '--scan']);
+    await site.kv(['export', pathOf('scanned.jsonl'), '--db', '0']);
     await site.kv(['export', pathOf('strings.csv'), '--allow-missing', 'keys']);
     await refill('CSV', importing(pathOf('strings.csv')), []);
     await refill('JSON lines', importing(pathOf('all.jsonl')));

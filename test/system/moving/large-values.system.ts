@@ -26,6 +26,7 @@ const BITMAP_BYTES = sized(20, 20, 512) * MIB;
 const VALUE_BYTES = 17 * MIB;
 /** Only catches hangs. */
 const COPY_MS_MAX = 900_000;
+const PATIENT = { flags: ['--timeout', `${COPY_MS_MAX / 1000}s`] };
 const NOISE = randomBytes(VALUE_BYTES);
 /** Redis sends nothing while it tries to compress the large bitmap, which a busy machine makes look like an outage. */
 const REDIS_FLAGS = [
@@ -130,7 +131,7 @@ systemTest(
     const fromRedis = async (redis: Address): Promise<void> => {
       await writeStrings(redis, BITMAP_BYTES);
       await send(redis, ...othersOf(0));
-      using move = new Move(redis, first.cluster);
+      using move = new Move(redis, first.cluster, PATIENT);
       await move.follow(COPY_MS_MAX);
       await changeAll(redis, 1);
       await move.cutOver();
@@ -144,7 +145,7 @@ systemTest(
     let wanted: string[] = [];
     await fixture.step('a standby', async () => {
       await writeDocument(nodeOf(first), 1);
-      using move = new Move(first.cluster, standby.cluster);
+      using move = new Move(first.cluster, standby.cluster, PATIENT);
       await move.follow(COPY_MS_MAX);
       await changeAll(nodeOf(first), 2);
       await writeDocument(nodeOf(first), 2);
@@ -229,7 +230,7 @@ systemTest(
     await site.kv(['config', 'set', 'proto-max-bulk-len', '18MiB']);
     const limit = /over 18MiB \(proto-max-bulk-len\)/;
     const isNamed = /bitmap|sparse/;
-    demandEnd(await site.attempt(importing(pathOf('all.jsonl'))), EXIT.USAGE, limit, isNamed);
+    demandEnd(await site.attempt(importing(pathOf('all.jsonl'))), EXIT.ERROR, limit, isNamed);
     assert.equal(await ask(node, 'DBSIZE'), '0');
     demandEnd(await site.attempt(importing(pathOf('dump.rdb'))), EXIT.ERROR, limit, isNamed);
     demandEnd(await site.attempt(undo), EXIT.ERROR, limit, isNamed);

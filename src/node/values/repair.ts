@@ -86,7 +86,9 @@ function* attempt(node: ValuesView, group: Group, replica: Replica, repair: Repa
     if (damage.owner === null) yield* findKeys(node, replica, repair);
     if (own.isWrong && asked !== null && hasNoCopy(group, repair, asked))
       yield* declareLost(node, group, replica, damage);
-    repair.dueAt = node.now + (isFirst ? node.config.heartbeatMs : RETRY_MS);
+    // A replica that has handed its leadership over must ask for the state before the balancer returns it.
+    const isUrgent = isFirst || (isNeeded && replica.isOutrun);
+    repair.dueAt = node.now + (isUrgent ? node.config.heartbeatMs : RETRY_MS);
   }
   replica.repairing--;
 }

@@ -1,12 +1,12 @@
 /** Reads and validates the payload of a transaction (transaction.ts). */
 import { getU32BE } from '../base/bytes.ts';
-import { UPLOAD } from './commands/pieces.ts';
 import {
   CONDITION,
   EXPIRY,
   hasTarget,
   isWriting,
   PATTERN_BYTES_MAX,
+  STAGED_VALUE_BYTES,
   TX,
   TX_BYTES_MAX,
   TX_COMMAND_BYTES,
@@ -162,7 +162,7 @@ function hasValidOptions(command: TxReader): boolean {
       return isPlain && command.second > 0 && command.valueBytes <= PATTERN_BYTES_MAX;
     case TX.SET:
       if (expiry > EXPIRY.KEEP) return false;
-      return flags === 0 || (flags === TX_FLAG.STAGED && command.valueBytes === UPLOAD.BYTES + 4);
+      return flags === 0 || (flags === TX_FLAG.STAGED && command.valueBytes === STAGED_VALUE_BYTES);
     case TX.INCREMENT:
     case TX.INCREMENT_FLOAT:
     case TX.APPEND:

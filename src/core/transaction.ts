@@ -65,6 +65,8 @@ export const TX_FLAG = {
   STAGED: 128,
 } as const;
 
+/** The value of a step with the flag STAGED: an upload and a length. */
+export const STAGED_VALUE_BYTES = 26;
 export const TX_HEAD_BYTES = 8;
 /** A condition or command without the bytes of its three strings. */
 export const TX_COMMAND_BYTES = 32;

@@ -70,6 +70,7 @@ import {
   USUAL_NAMED,
 } from './named-settings.ts';
 import { SETTING_ROWS } from './setting-table.ts';
+import { TX_RESULT_BYTES_MAX } from './transaction.ts';
 import {
   type Configuration,
   type Durability,
@@ -490,3 +491,15 @@ export function valueBytesMaxOf(settings: LimitSettings): number {
   const share = Math.floor(settings.named.requestMemoryBytes / 4);
   return Math.min(stringBytesMaxOf(settings), Math.max(VALUE_BYTES_MAX, share));
 }
+
+/** The limit on a reply that is built in one piece. Its bytes are in the store's writer, in its result and in the net. */
+export function replyBytesMaxOf({ featureLevel, named }: LimitSettings): number {
+  if (featureLevel < SINCE.largeValues) return TX_RESULT_BYTES_MAX;
+  return (named.requestMemoryBytes / 3) | 0;
+}
+
+/** The detail of the error for a reply above that limit. */
+export const longReplyText = (bytesMax: number): string =>
+  bytesMax === TX_RESULT_BYTES_MAX
+    ? `this reply may have ${bytesMax} bytes`
+    : `this reply may have ${bytesMax} bytes, which is a third of request-memory`;

@@ -2,9 +2,9 @@
 
 import { SINCE } from '../capabilities.ts';
 import { CELL_PART_BYTES_MAX } from '../commands/collection.ts';
-import { valueBytesMaxOf } from '../settings.ts';
+import { replyBytesMaxOf, valueBytesMaxOf } from '../settings.ts';
 import { type Settings, VALUE_BYTES_MAX } from '../types.ts';
-import { replyBytesMaxOf, workBytesMaxOf } from './quota/request-memory.ts';
+import { workBytesMaxOf } from './quota/request-memory.ts';
 import { bucketsMaxOf } from './removals.ts';
 import type { StoreState } from './state.ts';
 

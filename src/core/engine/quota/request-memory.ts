@@ -2,9 +2,8 @@
  * What `request-memory` allows a request. The memory is reckoned and not measured, so all replicas agree.
  * These figures belong to feature level 8.
  */
-import { SINCE } from '../../capabilities.ts';
 import { REQUEST_MEMORY } from '../../settings.ts';
-import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import type { Settings } from '../../types.ts';
 
 /** The objects of one key in a draft. */
@@ -26,18 +25,3 @@ export const workOfLongValue = (
   { settings, workBytesMax }: { readonly settings: Settings | null; readonly workBytesMax: number },
   bytes: number,
 ): number => Math.floor(bytes * (workBytesMax / settings!.named.requestMemoryBytes));
-
-/** The limit on a reply that is built in one piece. Its bytes are in the store's writer, in its result and in the net. */
-export function replyBytesMaxOf({
-  featureLevel,
-  named,
-}: Pick<Settings, 'featureLevel' | 'named'>): number {
-  if (featureLevel < SINCE.largeValues) return TX_RESULT_BYTES_MAX;
-  return (named.requestMemoryBytes / COPIES) | 0;
-}
-
-/** The detail of the error for a reply above that limit. */
-export const longReplyText = (bytesMax: number): string =>
-  bytesMax === TX_RESULT_BYTES_MAX
-    ? `this reply may have ${bytesMax} bytes`
-    : `this reply may have ${bytesMax} bytes, which is a third of request-memory`;

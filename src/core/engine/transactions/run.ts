@@ -13,6 +13,7 @@ import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { ResultLane } from '../../results.ts';
+import { longReplyText } from '../../settings.ts';
 import {
   ALL_DATABASES,
   CONDITION,
@@ -26,7 +27,6 @@ import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { hasCapability } from '../databases.ts';
 import { noteRefused } from '../quota/refusals.ts';
-import { longReplyText } from '../quota/request-memory.ts';
 import type { StoreState } from '../state.ts';
 import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
 import { prefetchKeys } from '../table/prefetch.ts';

@@ -3,7 +3,6 @@
 import { allowsListing } from '../../../access/check.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import { RespWriter } from '../../../commands/writer.ts';
-import { longReplyText, replyBytesMaxOf } from '../../../engine/quota/request-memory.ts';
 import {
   addScan,
   LONG_PATTERN,
@@ -11,6 +10,7 @@ import {
   TOO_MANY_KEYS_TEXT,
   writeKeys,
 } from '../../../features/keys/public.ts';
+import { longReplyText, replyBytesMaxOf } from '../../../settings.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
 import { refuse } from '../local.ts';
 import type { Call, Listing, RespState } from '../state.ts';

@@ -73,6 +73,8 @@ export class Draft {
     copiesCluster: false,
     isAfterPop: false,
     recordBytesMax: 0,
+    /** What the shared part of its staged words has counted. */
+    stagedBytes: 0,
     subscribers: [] as Counted[],
     libraryBytes: 0,
     hasReturned: false,

@@ -360,11 +360,14 @@ export class ReferenceStore {
       const added = this.#keyBytes() + libraryBytes - before;
       if (!draft.isChanged || draft.request.hasReturned) return result;
       const bytes = this.keys.logicalBytes - this.keys.recordBytes + catalogBefore + libraryBytes;
+      const grows = added + draft.request.stagedBytes > draft.request.recordBytesMax;
+      if (added <= 0 && grows && !this.#fitsQuota(draft, quotaBytes, bytes))
+        throw new Stopped(STATUS.QUOTA_EXCEEDED);
       if (added > 0) {
         const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
         if (growthRefusal !== null && added > diskMargin) throw new Stopped(growthRefusal);
         const isRecord = added <= draft.request.recordBytesMax;
-        if (!isRecord && !this.#fitsQuota(draft, quotaBytes, bytes))
+        if (grows && !this.#fitsQuota(draft, quotaBytes, bytes))
           throw new Stopped(STATUS.QUOTA_EXCEEDED);
         const { hasMargin, isAfterPop } = draft.request;
         const margins = isRecord ? 4 : hasMargin ? 1 : isAfterPop ? 0.5 : 0;

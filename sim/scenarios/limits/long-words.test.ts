@@ -149,6 +149,19 @@ test('the quota counts a word once, and a refused one does not stay', () => {
   expect(used()).toBe(before);
 });
 
+test('a full quota takes the long words of a removal, but no data beside them', () => {
+  const { scenario, connect, one, parts } = start({ quotaBytes: 12_000 });
+  const client = connect(one);
+  client.ask(['RPUSH', 'l', LONG], ['SET', 's', LONG]);
+  for (let n = 0; client.ask(`SET k${n} v`)[0] === OK;) n++;
+  const growing = client.ask('MULTI', ['LREM', 'l', '1', `${LONG}!`], 'SET new value', 'EXEC');
+  expect(growing.at(-1)).toMatch(/^-OOM/);
+  const removals = client.ask('MULTI', ['LREM', 'l', '1', LONG], ['DELIFEQ', 's', LONG], 'EXEC');
+  expect(removals.at(-1)).toBe('*2\r\n:1\r\n:1\r\n');
+  scenario.converge();
+  expect(parts()).toBe(0);
+});
+
 test('a user without the right stages nothing, and is told before the word arrives', () => {
   const { scenario, connect, one, parts } = start();
   const client = connect(one);

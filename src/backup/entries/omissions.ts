@@ -146,7 +146,9 @@ export const changesAccess = (entry: Uint8Array, request: EntryRequest): boolean
   );
 
 const isPiece = (entry: Uint8Array, request: EntryRequest): boolean =>
-  commandsOf(entry, request, 0).some(({ name }) => name === 'PIECES ADD');
+  commandsOf(entry, request, 0).some(
+    ({ name }) => name === 'PIECES ADD' || name === 'PIECES EXCEED',
+  );
 
 const isNamed = (entry: Uint8Array, request: EntryRequest, name: EntryName): boolean =>
   name.request === null

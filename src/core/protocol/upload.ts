@@ -55,6 +55,8 @@ export interface StagedWord {
   readonly bytes: number;
   /** Its command only stores it as a string. */
   readonly isString: boolean;
+  /** Its command is a removal, which a full store must take too. */
+  readonly isOfRemoval?: boolean;
 }
 
 export class Upload {
@@ -79,6 +81,7 @@ export class Upload {
   /** Where the next byte belongs. */
   #part = SHARED_PART;
   #offset = 0;
+  #subcommand = 'ADD';
 
   constructor(connection: number, group: number, upload: Uint8Array) {
     this.#connection = connection;
@@ -101,7 +104,9 @@ export class Upload {
   }
 
   /** `threshold` is the setting `piece-threshold`. All bytes of the word must follow before the next one begins. */
-  beginWord(out: PieceOut, { command, word, bytes, isString }: StagedWord, threshold: number) {
+  beginWord(out: PieceOut, staged: StagedWord, threshold: number) {
+    const { command, word, bytes, isString } = staged;
+    this.#subcommand = staged.isOfRemoval === true ? 'EXCEED' : 'ADD';
     if (isString || this.#part !== SHARED_PART) this.#send(out);
     this.#part = isString ? ++this.#upload[UPLOAD.LAST_PART]! : SHARED_PART;
     this.#offset = isString ? 0 : this.sharedBytes;
@@ -153,7 +158,7 @@ export class Upload {
   }
 
   #beginPiece(): void {
-    const words = ['PIECES', 'ADD', this.group, this.#upload, this.#part, this.#offset];
+    const words = ['PIECES', this.#subcommand, this.group, this.#upload, this.#part, this.#offset];
     this.#args.count = 0;
     for (const word of words) {
       const bytes = word instanceof Uint8Array ? word : asciiBytes(`${word}`);

@@ -42,6 +42,12 @@ function add(draft: Draft, group: string, upload: string, ...rest: string[]): Re
   return OK;
 }
 
+function exceed(draft: Draft, group: string, upload: string, ...rest: string[]): Reply {
+  if (2 * draft.spareBytes + draft.settings.named.requestMemoryBytes > 0)
+    draft.request.recordBytesMax = Number.POSITIVE_INFINITY;
+  return add(draft, group, upload, ...rest);
+}
+
 function drop(draft: Draft, group: string, upload: string): Reply {
   for (const name of partsOf(draft, group, upload)) draft.remove(name, CATALOG);
   return OK;
@@ -63,11 +69,15 @@ export function takeWords(draft: Draft, key: string, commands: readonly string[]
     commands[u32In(key, at)]![u32In(key, at + 4)] = word;
   }
   if (read !== shared.length) return false;
-  for (let part = 0; part <= parts; part++) draft.remove(nameOf(key, part), CATALOG);
+  const { spareBytes } = draft;
+  draft.remove(nameOf(key, 0), CATALOG);
+  draft.request.stagedBytes = draft.spareBytes - spareBytes;
+  for (let part = 1; part <= parts; part++) draft.remove(nameOf(key, part), CATALOG);
   return true;
 }
 
 export const PIECES_ROWS: Rows = {
   'PIECES ADD': [7, 'write', add, SINCE.largeValues],
+  'PIECES EXCEED': [7, 'free', exceed, SINCE.largeValues],
   'PIECES DROP': [4, 'free', drop, SINCE.largeValues],
 };

@@ -36,8 +36,8 @@ export const needsDiskSpace = ({ addedBytes, scriptBytes, hasMargin }: Draft): b
   addedBytes - scriptBytes > (hasMargin ? DISK_MARGIN_BYTES : 0);
 
 /** The quota refuses only a transaction that raises the logical bytes of the keys. */
-function exceedsQuota(state: StoreState, draft: Draft): boolean {
-  const keysBytes = draft.addedBytes - draft.scriptBytes;
+function exceedsQuota(state: StoreState, draft: Draft, stagedBytes = 0): boolean {
+  const keysBytes = draft.addedBytes + stagedBytes - draft.scriptBytes;
   return keysBytes > draft.recordBytesMax && spareBytes(state, draft, draft.hasMargin) < 0;
 }
 
@@ -54,6 +54,9 @@ export function readDeadlines({ slab, budget }: StoreState, draft: Draft): void 
 /** The status with which the quota or the entry's ceilings refuse the draft, or OK. */
 export function judgeRoom(state: StoreState, { draft, progress }: TxContext): number {
   const { addedBytes, scriptBytes } = draft;
+  // Pieces may lie beyond the quota, so their removal does not make up for the request's growth.
+  if (progress.staged !== null && exceedsQuota(state, draft, progress.staged.freedBytes))
+    return STATUS.QUOTA_EXCEEDED;
   const replacesPages =
     state.pages.requestPages >= WRITTEN_PAGES_MIN &&
     !progress.onlyFrees &&

@@ -82,7 +82,7 @@ export class Draft {
   hasMargin = false;
   /** The request has the flag AFTER_POP. */
   isAfterPop = false;
-  /** What a request with the flag RECORDS_JOB may add in spite of the quota. Otherwise it is 0. */
+  /** What a request with the flag RECORDS_JOB, or a piece of a removal, may add in spite of the quota. Otherwise it is 0. */
   recordBytesMax = 0;
   /** The request brings data that another cluster has accepted, so a standby's limit holds (../quota/margins.ts). */
   copiesCluster = false;

@@ -27,6 +27,7 @@ export const RUN = {
 /** The staged words of a request. staged-words.ts describes the members. */
 export interface Staged {
   readonly buffer: Uint8Array;
+  readonly freedBytes: number;
   gather(list: ListReader): 'done' | 'paused' | 'missing';
   replace(args: Arguments): void;
   stringAt(source: Uint8Array, at: number, bytes: number): DraftKey | null;

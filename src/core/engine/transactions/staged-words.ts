@@ -33,6 +33,8 @@ export function findPart(draft: Draft, upload: Uint8Array, part: number): DraftK
 export class StagedWords implements Staged {
   /** The words of all commands, back to back. A string that stays in its blocks has one byte here. */
   buffer: Uint8Array = new Uint8Array(0);
+  /** What the shared part has counted towards the quota. */
+  freedBytes = 0;
   /** The parts of rule 3, by the offset of that byte. */
   readonly #strings = new Map<number, DraftKey>();
   readonly #draft: Draft;
@@ -129,6 +131,7 @@ export class StagedWords implements Staged {
         if (draft.budget.isSpent) yield;
       }
     }
+    this.freedBytes = shared?.logicalBytes ?? 0;
     if (shared !== null) draft.remove(shared);
     return this.#keyAt === key.length;
   }

@@ -6,6 +6,8 @@
  * 2. A piece only extends its part. So a repeated piece changes nothing, and one behind a gap is refused.
  * 3. Each piece gives all parts of its upload their idle time again. They expire as keys do.
  * 4. These commands pass the fence of a restore or a move only in an upload of the tool that runs it.
+ * 5. The pieces of a removal may exceed a full quota by half of `request-memory`, and use the reserve of the
+ *    memory and the disks. Their request cannot keep that room (`judgeRoom`).
  */
 import { getU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
@@ -63,6 +65,12 @@ const add: Run = function* (args, keys, out) {
   out.raw('+OK\r\n');
 };
 
+const exceed: Run = (args, keys, out) => {
+  if (keys.spareBytes + keys.memoryBytesMax / 2 > 0)
+    draftOf(keys).recordBytesMax = 8 * PIECE_BYTES_MAX;
+  return add(args, keys, out);
+};
+
 const drop: Run = (args, keys, out) => {
   for (const key of storedParts(keys, args.view(3))) keys.remove(key);
   out.raw('+OK\r\n');
@@ -75,6 +83,8 @@ export const PIECES_FEATURE: Feature = {
   commands: commands('server', SINCE.largeValues, [
     ['PIECES|ADD group upload part offset bytes', 7, FLAGS | GROWS, NO_KEY, inUpload(add),
       'Stages a piece of the long words of a request that is still arriving'],
+    ['PIECES|EXCEED group upload part offset bytes', 7, FLAGS | FREES, NO_KEY, inUpload(exceed),
+      'Stages a piece of the long words of a removal, also in a full store'],
     ['PIECES|DROP group upload', 4, FLAGS | FREES, NO_KEY, inUpload(drop),
       'Removes the pieces that their request has not used'],
   ], { split: 'by-group' }),

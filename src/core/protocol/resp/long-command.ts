@@ -100,7 +100,8 @@ export class LongCommand implements ArrivingCommand {
     state.upload ??= state.uploads.begin(staging.group, ((queued?.flags ?? 0) & RESTORES) !== 0);
     if (state.queue?.isAborted === true) state.upload.failure ??= 'UNAVAILABLE';
     const command = queued?.commands ?? 0;
-    state.upload.beginWord(out, { command, word, bytes, isString }, pieceThreshold);
+    const isOfRemoval = hasFlag(staging.command, COMMAND.FREES);
+    state.upload.beginWord(out, { command, word, bytes, isString, isOfRemoval }, pieceThreshold);
     return null;
   }
 

@@ -37,6 +37,9 @@ export const lengthOfBlocks = ({ meta }: Collection): number =>
 export const blockBytesIn = ({ meta }: Collection): number =>
   meta.getInt32(BLOCKS_META.BLOCK_BYTES, true);
 
+/** The bytes that a long write or copy handles between two pauses. */
+export const stepBytesOf = (string: Collection): number => 16 * blockBytesIn(string);
+
 export const blockNumberOf = ({ source, at }: Span): number => getU32BE(source, at);
 
 function keyOf(number: number): Span {

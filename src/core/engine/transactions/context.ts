@@ -29,7 +29,7 @@ export interface TxContext {
   hasDatabases: boolean;
   /** Whether the steps come from a TRANSACTION, and not from a READ. */
   isLogged: boolean;
-  /** The SCAN, RANDOM_KEY, COUNT or COPY that has paused. */
+  /** The SCAN, RANDOM_KEY, COUNT, COPY or long write that has paused. */
   listing: Job | null;
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;

@@ -10,6 +10,7 @@ import { addI64, asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import { stepBytesOf } from '../../commands/cells/blocks.ts';
 import { type Span, spanOf, TYPE } from '../../commands/collection.ts';
 import { fitsMemory } from '../../commands/key-space.ts';
 import { stringBytesMaxOf } from '../../settings.ts';
@@ -30,7 +31,7 @@ import {
 } from './draft-values.ts';
 import { refusesCollection } from './key-reads.ts';
 
-/** Runs the step, whose condition has held. The COPY of a collection only starts a job in `context.listing`. */
+/** Runs the step, whose condition has held. The COPY of a collection, and the write of a staged word, only start a job in `context.listing`. */
 export function writeKey(context: TxContext, key: DraftKey): void {
   const { command } = context;
   const needsString = command.operation >= TX.INCREMENT && command.operation <= TX.SET_RANGE;
@@ -234,13 +235,34 @@ function setSum({ draft, rows }: TxContext, key: DraftKey, text: Uint8Array): vo
 }
 
 /** Writes the command's value at `offset` of the key's value. */
-function writeRange({ command, draft, rows }: TxContext, key: DraftKey, offset: number): void {
+function writeRange(context: TxContext, key: DraftKey, offset: number): void {
+  const { command, draft, rows } = context;
   const { valueSource: bytes, valueAt, valueBytes } = command;
   if (offset > stringBytesMaxOf(draft.store.settings!) - valueBytes) {
     rows.push(STATUS.VALUE_TOO_LARGE, key.revision);
     return;
   }
   beginEdit(draft, key, offset + valueBytes, valueBytes);
-  writeAt(draft, key, offset, bytes.subarray(valueAt, valueAt + valueBytes));
+  const value = bytes.subarray(valueAt, valueAt + valueBytes);
+  if (bytes === context.progress.staged?.buffer && isLong(key)) {
+    context.listing = writeInSteps(context, key, offset, value);
+    return;
+  }
+  writeAt(draft, key, offset, value);
+  rows.pushNumber(draft.revision, lengthOf(key));
+}
+
+/** A staged word can be far longer than an entry, so one turn must not write all of it. */
+function* writeInSteps(
+  { draft, rows }: TxContext,
+  key: DraftKey,
+  offset: number,
+  value: Uint8Array,
+): Job {
+  const step = stepBytesOf(key.collection!);
+  for (let at = 0; at < value.length; at += step) {
+    writeAt(draft, key, offset + at, value.subarray(at, at + step));
+    if (draft.isDue) yield;
+  }
   rows.pushNumber(draft.revision, lengthOf(key));
 }

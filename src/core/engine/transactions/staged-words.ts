@@ -10,8 +10,7 @@ import { getU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { blockBytesIn, lengthOfBlocks, readBlocks } from '../../commands/cells/blocks.ts';
-import type { Collection } from '../../commands/collection.ts';
+import { lengthOfBlocks, readBlocks, stepBytesOf } from '../../commands/cells/blocks.ts';
 import { ASKS } from '../../commands/payload.ts';
 import { IS_STRING, partName, SHARED_PART, STAGED_WORD, UPLOAD } from '../../commands/pieces.ts';
 import { TX_FLAG } from '../../transaction.ts';
@@ -21,9 +20,6 @@ import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
 import type { ListReader } from './payload-reader.ts';
 import type { Staged } from './progress.ts';
-
-/** The bytes of a part that are written or read between two pauses. */
-export const stepBytesOf = (part: Collection): number => 16 * blockBytesIn(part);
 
 export function findPart(draft: Draft, upload: Uint8Array, part: number): DraftKey {
   const name = partName(upload, part);

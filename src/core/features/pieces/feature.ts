@@ -12,7 +12,12 @@
 import { getU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
-import { blockBytesOf, growBlocks, lengthOfBlocks } from '../../commands/cells/blocks.ts';
+import {
+  blockBytesOf,
+  growBlocks,
+  lengthOfBlocks,
+  stepBytesOf,
+} from '../../commands/cells/blocks.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { PIECE_BYTES_MAX, partName, UPLOAD } from '../../commands/pieces.ts';
@@ -21,7 +26,7 @@ import { LONG_STRING } from '../../commands/value-types.ts';
 import { inGroup } from '../../commands/whole-group.ts';
 import { draftOf, storeOf } from '../../engine/transactions/call.ts';
 import { writeToBlocks } from '../../engine/transactions/draft-values.ts';
-import { findPart, stepBytesOf } from '../../engine/transactions/staged-words.ts';
+import { findPart } from '../../engine/transactions/staged-words.ts';
 import { stringBytesMaxOf } from '../../settings.ts';
 import type { Feature } from '../feature.ts';
 

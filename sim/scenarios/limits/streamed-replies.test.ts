@@ -1,6 +1,7 @@
 /** Long replies that are written from one moment, as fast as their clients read (ADR 0133). */
 import { expect, test } from 'vitest';
 import { INITIAL_NAMED } from '../../../src/core/named-settings.ts';
+import { PRESSURE } from '../../../src/node/clients/intake.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { type Knobs, startThree } from '../directed.ts';
 import { damage, JOBS, jobOf, useAt, withBacklog } from '../disks/backlog.ts';
@@ -140,6 +141,17 @@ test('a client that writes its whole pipeline before it reads gets its replies',
   const client = beginSlowly(scenario, leader, ['LRANGE l 0 -1', ...writes]);
   scenario.until(() => scenario.state(leader).connections.outlets.all.size === 0);
   expect(readOn(client, 1 + COUNT)[0]).toBe(LIST);
+});
+
+test.each([50, 70])('a reply goes on while the %i that wait behind it fill the node', (count) => {
+  const { scenario, leader, writer } = startWithList({
+    limits: { ...KNOBS.limits, unsentTotalBytesMax: 40_000 },
+  });
+  writer.ask(['SET', 'k', textOf(1)]);
+  const client = new ScriptedRedisClient(scenario, leader);
+  client.send(['LRANGE l 0 -1', ...Array<string>(count).fill('GET k')]);
+  scenario.until(() => scenario.state(leader).connections.intake.pressure !== PRESSURE.NONE);
+  expect(client.texts(1 + count)).toEqual([LIST, ...Array(count).fill(bulk(textOf(1)))]);
 });
 
 test('only the reader whose moment keeps too much is closed', () => {

@@ -168,7 +168,9 @@ export class Outlets {
   #hasRoom(outlet: Outlet, now: Millis): boolean {
     const { connection } = outlet;
     const unsent = this.#net.unsentBytes(connection.id);
-    if (this.#connections.flow.mustWait(connection)) return false;
+    // The replies behind it may be what fills the node, and only its end frees them.
+    const holdsUpOthers = unsent === 0 && connection.slots.keptBytes > 0;
+    if (!holdsUpOthers && this.#connections.flow.mustWait(connection)) return false;
     if (unsent < this.#limits.unsentBytesMax / 4) {
       outlet.readAt = now;
       return true;

@@ -10,7 +10,6 @@
 
 import { ACCESS } from '../../access/rights.ts';
 import { storeCommand, storeCommandNamed } from '../../apply/table.ts';
-import { MAY_STREAM_AT } from '../../command.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
@@ -266,8 +265,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { login } = state;
   if (isWritingScript && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
   requests.pushWords(state.connection, frame, args, isWritingScript ? login.scriptAuthor : null);
-  if (command.streams !== null)
-    requests.commands[requests.at[requests.count - 1]! + MAY_STREAM_AT] = 1;
+  if (command.streams !== null) requests.mayStreamLast();
   const isMessage = (command.flags & COMMAND.PUBLISHES) !== 0;
   describeRow(state, requests, isMessage ? withLoneReceivers(out, command.isSharded) : REPLIES);
   call.lone = command;
@@ -322,7 +320,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   out.requests.push(state.connection, frame);
   describeRow(state, out.requests, state.upload === null ? amended : endUpload(state, amended));
   if (frame.command === REQUEST.READ_CALL && amended === REPLIES && !call.blocks)
-    out.requests.commands[out.requests.at[out.requests.count - 1]! + MAY_STREAM_AT] = 1;
+    out.requests.mayStreamLast();
   if (frame.command === REQUEST.CALL && (list.flags & CARRIES_AUTHOR) !== 0)
     signLast(out, state.login);
   if (call.failure !== null) out.requests.error[out.requests.count - 1] = call.failure;
@@ -368,8 +366,7 @@ function pushNative(state: RespState, out: ProtocolOut, operand: Span, reply: Re
   frame.valueAt = operand.at;
   frame.valueBytes = operand.bytes;
   requests.push(state.connection, frame, operand.source);
-  if (frame.command === REQUEST.GET)
-    requests.commands[requests.at[requests.count - 1]! + MAY_STREAM_AT] = 1;
+  if (frame.command === REQUEST.GET) requests.mayStreamLast();
   describeRow(state, requests, reply);
 }
 

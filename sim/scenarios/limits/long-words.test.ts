@@ -209,3 +209,36 @@ test.each([
     expect(client.texts(1)[0]).toContain(`${limit} is ${bytes} bytes`);
   },
 );
+
+const setHead = (key: string, bytes: number): string =>
+  `*3\r\n${bulk('SET')}${bulk(key)}$${bytes}\r\n`;
+
+test.each([
+  ['cache-size', {}, { cacheSize: 9 * MIB }],
+  ["the group's share of maxmemory", {}, { maxmemory: 9 * MIB }],
+  ["the group's quota", { quotaBytes: 9 * MIB }, {}],
+])('a value above %s is refused at its head, and evicts nothing', (limit, settings, named) => {
+  const { connect, one } = start(settings, { ...named, maxmemoryPolicy: 'allkeys-lru' });
+  const client = connect(one);
+  client.ask('SET cached v');
+  client.sendRaw(setHead('k', 9 * MIB + 1));
+  expect(client.texts(1)[0]).toMatch(new RegExp(`^-OOM .*${limit} is ${9 * MIB} bytes`));
+  expect(connect(one).ask('GET cached')).toEqual([bulk('v')]);
+});
+
+test.each([
+  { maxmemoryPolicy: 'allkeys-lru', maxmemoryPrefixes: ['cache:'], cacheSize: MIB },
+  { maxmemoryPolicy: 'noeviction', maxmemory: MIB },
+] as const)('a value that would evict nothing is staged (%j)', (named) => {
+  const { scenario, connect, one, parts } = start({}, named);
+  connect(one).sendRaw(setHead('k', 9 * MIB) + '\0'.repeat(MIB));
+  scenario.until(() => parts() > 0);
+  expect(parts()).toBeGreaterThan(0);
+});
+
+test('a word above 512 MiB gets the error of Redis, with the limit', () => {
+  const { connect, one } = start();
+  const client = connect(one);
+  client.sendRaw(setHead('k', 512 * MIB + 1));
+  expect(client.texts(1)[0]).toMatch(/invalid bulk length .*proto-max-bulk-len.* 536870912 bytes/);
+});

@@ -227,6 +227,9 @@ export class LongFrame implements ArrivingFrame {
     const detail = `${stringLimitName(settings)} is ${bytesMax} bytes, and the value has ${bytes}`;
     if (bytes > bytesMax) return { code: 'VALUE_TOO_LARGE', detail };
     const refusal = accessControl.check(this.#state.login, SET, set, database);
-    return refusal && { code: refusal.code };
+    if (refusal !== null) return { code: refusal.code };
+    const group = this.upload?.group ?? server.stager!.groupOf(SET, set, true)!;
+    const limit = server.stager!.exceededLimit(group, bytes, { database, key: set.view(1) });
+    return limit === null ? null : { code: 'QUOTA_EXCEEDED', detail: limit };
   }
 }

@@ -33,12 +33,22 @@ import { appendGather, emptyGather, gatherUpTo, largeBytes, newGather } from './
 /** With a low `piece-threshold`, a word still has no more pieces than this, unless each is full. */
 const PIECES_PER_WORD = 8;
 
+export interface StringPlace {
+  readonly database: number;
+  readonly key: Uint8Array;
+}
+
 /** What uploads need of their node. */
 export interface Stager {
   /** An upload with a new ticket and its idle time, as in commands/pieces.ts. */
   newUpload(): Uint8Array;
   /** The group that runs the command. Null: it has no keys, so the other commands of its transaction decide. */
   groupOf(command: Command<unknown>, args: Arguments, isAlone: boolean): number | null;
+  /**
+   * Names the limit that a word alone exceeds, if staging it would evict the whole cache in vain. Otherwise null.
+   * `string` is null unless the word becomes a key's string.
+   */
+  exceededLimit(group: number, bytes: number, string: StringPlace | null): string | null;
   /** Sends a payload of commands behind the connection's earlier requests. Nobody gets its result. */
   sendErrand(connection: number, group: number, payload: Uint8Array): void;
 }

@@ -30,6 +30,14 @@ const [QUEUE_NAME_BYTES_MAX, QUEUE_NAME_PARTS_MAX] = [256, 6];
 const nameOf = ({ bytes, keyAt, keyBytes }: RecordView): string =>
   latin1(bytes.subarray(keyAt, keyAt + Math.min(keyBytes, QUEUE_NAME_BYTES_MAX)));
 
+export function hasQueuePrefix(bytes: Uint8Array, keyAt: number, keyBytes: number): boolean {
+  for (const prefix of PREFIXES) {
+    const { length } = prefix;
+    if (keyBytes >= length && equalRanges(bytes, keyAt, prefix, 0, length)) return true;
+  }
+  return false;
+}
+
 export function belongsToQueue(table: Table, record: RecordView): boolean {
   const { bytes, keyAt, keyBytes, isTyped } = record;
   if (isTyped && record.deadline === NO_DEADLINE) {
@@ -37,10 +45,7 @@ export function belongsToQueue(table: Table, record: RecordView): boolean {
     if (type === TYPE.LIST || type === TYPE.STREAM) return true;
     if (type === TYPE.ZSET && QUEUE_WORD.test(nameOf(record))) return true;
   }
-  for (const prefix of PREFIXES) {
-    const { length } = prefix;
-    if (keyBytes >= length && equalRanges(bytes, keyAt, prefix, 0, length)) return true;
-  }
+  if (hasQueuePrefix(bytes, keyAt, keyBytes)) return true;
   if (record.deadline !== NO_DEADLINE && isNamedLock(record)) return true;
   const isCollection = isTyped && bytes[record.valueAt + TYPED.TYPE] !== TYPE.LONG_STRING;
   return (isCollection || mayBeCounter(record)) && hasQueueSiblings(table, nameOf(record));

@@ -7,7 +7,7 @@ import { HAS_FIELD_DEADLINES, ownDeadlineOf, TYPED } from '../../engine/collecti
 import { isLease, NO_DEADLINE, type RecordView } from '../../engine/table/record.ts';
 import type { Table } from '../../engine/table/table.ts';
 import { DATABASES, type Settings } from '../../types.ts';
-import { belongsToQueue } from './queues.ts';
+import { belongsToQueue, hasQueuePrefix } from './queues.ts';
 
 export class Scope {
   /** Whether only keys with a time to live may be evicted. */
@@ -54,6 +54,13 @@ export class Scope {
   /** Whether the leader leaves a record that `allows` admits. Without a scope, it leaves job queues. */
   spares(table: Table, record: RecordView): boolean {
     return this.hasAllNames && belongsToQueue(table, record);
+  }
+
+  /** Whether a string with this key belongs to the cache even if it has no time to live. */
+  takesString(database: number, key: Uint8Array): boolean {
+    if (this.isVolatile || !this.hasDatabase(database)) return false;
+    if (this.hasAllNames) return !hasQueuePrefix(key, 0, key.length);
+    return this.#hasName(key, 0, key.length);
   }
 
   #hasName(bytes: Uint8Array, at: number, length: number): boolean {

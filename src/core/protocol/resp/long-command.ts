@@ -85,7 +85,9 @@ export class LongCommand implements ArrivingCommand {
     const mayBeString = bytes > pieceThreshold && state.upload?.takesString !== false;
     const isString = staging !== null && mayBeString && storesString(staging, word);
     const shared = staging?.isValue[word] === 1 ? 'value' : 'name';
-    const fault = this.#sizeFault(state, bytes, isString ? 'string' : staging ? shared : 'kept');
+    const fault =
+      this.#sizeFault(state, bytes, isString ? 'string' : staging ? shared : 'kept') ??
+      (staging && this.#roomFault(state, out.call, staging, bytes));
     if (fault !== null) return fault;
     this.#isStaging = staging !== null;
     const standIn = this.#isStaging ? asciiBytes(`(${bytes} bytes)`) : null;
@@ -144,6 +146,20 @@ export class LongCommand implements ArrivingCommand {
     const isShared = role === 'value' || role === 'name';
     if (!isShared || (upload?.sharedBytes ?? 0) + bytes <= sharedMax) return null;
     return tooLarge('TRANSACTION_TOO_LARGE', `half of request-memory is ${sharedMax} bytes`);
+  }
+
+  /** Removals may exceed the quota, and nothing is evicted during a restore. */
+  #roomFault(state: RespState, { server }: Call, plan: Plan, bytes: number): Reply | null {
+    const isRestoring = ((state.queue?.list.flags ?? 0) & RESTORES) !== 0;
+    if (isRestoring || hasFlag(plan.command, COMMAND.FREES)) return null;
+    const word = this.#args.count;
+    const { database } = state.queue?.after ?? state;
+    this.#args.use(this.#kept.bytes);
+    const string = storesString(plan, word)
+      ? { database, key: this.#args.view(plan.isKey.lastIndexOf(1, word)) }
+      : null;
+    const limit = server.stager!.exceededLimit(plan.group, bytes, string);
+    return limit === null ? null : tooLarge('QUOTA_EXCEEDED', limit);
   }
 
   /** Judges the command by the words so far (rule 2). Keys that are still to come count as the first one. */

@@ -195,8 +195,13 @@ export class Parser {
       return this.#break(`expected '$', got '${String.fromCharCode(source[at]!)}'`);
     }
     const value = parseI64(source, at + 1, cr);
-    if (value === null || value > WORDS_MAX || (isBulk && (value < 0 || value > BULK_BYTES_MAX))) {
+    if (value === null || value > WORDS_MAX || (isBulk && value < 0)) {
       return this.#break(`invalid ${isBulk ? 'bulk' : 'multibulk'} length`);
+    }
+    if (isBulk && value > BULK_BYTES_MAX) {
+      return this.#break(
+        `invalid bulk length (proto-max-bulk-len is at most ${BULK_BYTES_MAX} bytes)`,
+      );
     }
     this.#number = value < 0 ? 0 : Number(value);
     this.#next = cr + 2;

@@ -92,7 +92,7 @@ export const REQUESTS = {
   VALUE_TOO_LARGE: notApplied(
     EXIT.ERROR,
     'The value is, or would become, longer than its limit. That is at most `proto-max-bulk-len`, and 8 MiB in an append or a swap of our libraries.',
-    'Split it over several keys.',
+    'Split it over several keys, or raise the setting that the error names.',
   ),
   TRANSACTION_TOO_LARGE: notApplied(
     EXIT.ERROR,

@@ -118,7 +118,7 @@ export class Node implements NodeDriver {
       frame: newPeerFrameView(),
       diskRouter: new DiskRouter(ports.disk, ports.values),
       values: new ValueWork(),
-      streamed: { served: new Map(), lastNumber: 0, remote: new Set(), dueAt: NEVER },
+      streamed: { served: new Map(), lastNumber: 0, remote: new Set(), dueAt: NEVER, workLimit: 0 },
       adoptRead: (read) => serveRead(state, read),
       identity: identity.init({
         nodeId: config.id,

@@ -65,8 +65,6 @@ export interface NodeState
   readonly inputs: NodeEvent[];
   /** The place of the group whose jobs run first. It advances when a turn spends its budget. */
   firstGroup: number;
-  /** The stores have ended a long slice, so the next turn runs no job (apply.ts). */
-  mustStoresRest: boolean;
   /** The earliest timer that housekeeping serves, as of the end of the last turn (housekeeping.ts). */
   timersAt: number;
 }

@@ -1,7 +1,8 @@
 /**
  * A streamed read of one of this node's stores. Its client is on this node, or on the one that asks for its pieces.
  *
- * 1. A slice runs only between the store's jobs, and after its cold values were read or repaired.
+ * 1. A slice runs only between the store's jobs, and after its cold values were read or repaired. It takes
+ *    its work from the turn's budget. If the jobs have left none, they rest for one turn.
  * 2. Another node asks for the bytes from an offset on. The last answer is kept, because it may be lost.
  * 3. A result may never reach its client. So a read ends if nobody has taken it or asked for it for a while.
  */
@@ -63,10 +64,15 @@ export class ServedRead implements ReplySource {
   take(): Uint8Array | null {
     const read = this.#read;
     const { store } = read;
-    const { groups, config } = this.#node;
+    const { groups, config, storeBudget, streamed } = this.#node;
     if (groups.find((group) => group.store === store)?.rebuild !== null) read.lose('lost');
     if (read.state !== 'open') return NONE;
     if (store.paused !== null || read.awaitsRepair || this.#awaitsValues()) return null;
+    if (storeBudget.isSpent || storeBudget.spent >= streamed.workLimit) {
+      this.#node.mustStoresRest ||= storeBudget.isSpent;
+      streamed.dueAt = this.#node.now;
+      return null;
+    }
     const most = WORK_PER_THRESHOLD * store.settings!.named.pieceThreshold;
     return read.next(Math.min(most, Math.ceil(config.turnWorkMax / SLICES_PER_TURN)));
   }

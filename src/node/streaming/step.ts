@@ -15,9 +15,8 @@ import { readHandle, STATES, sendFields, WISH } from './messages.ts';
 import { RemoteRead } from './remote-read.ts';
 import type { StreamingView } from './view.ts';
 
-/** A turn writes streamed replies for this share of its budget, and answers so many questions. */
+/** The reads of this node's clients get this share of a turn's budget, and so do those of other nodes. */
 const TURN_SHARE = 1 / 4;
-const ANSWERS_PER_TURN = 4;
 /** A read and its client wait for each other for so many timeouts of requests. */
 const PATIENCE_TIMEOUTS = 2;
 
@@ -33,27 +32,28 @@ export function openSource(node: StreamingView, bytes: Uint8Array): ReplySource 
 
 /** Call it in every turn while `streamed` or the outlets have a time at which they are due. */
 export function serveStreams(node: StreamingView): void {
-  const { streamed, now, config } = node;
+  const { streamed, now, config, storeBudget } = node;
   const patienceMs = PATIENCE_TIMEOUTS * node.requestTimeout.patienceMs();
-  node.connections.outlets.write({ now, bytesMax: TURN_SHARE * config.turnWorkMax, patienceMs });
+  const share = Math.ceil(TURN_SHARE * config.turnWorkMax);
+  streamed.dueAt = NEVER;
+  streamed.workLimit = storeBudget.spent + share;
+  node.connections.outlets.write({ now, bytesMax: share, patienceMs });
+  streamed.workLimit = storeBudget.spent + share;
   let dueAt: number = NEVER;
-  let answers = 0;
   for (const [number, read] of [...streamed.served]) {
     // The results of a job wait for its end.
     if (node.pausedJob !== null) read.wantedAt = Math.max(read.wantedAt, now);
     if (now >= read.wantedAt + patienceMs) read.close();
     else if (read.asker === null) dueAt = Math.min(dueAt, Math.ceil(read.wantedAt + patienceMs));
-    else if (answers === ANSWERS_PER_TURN) dueAt = now;
     else {
       dueAt = Math.min(dueAt, now + POLL_MS);
       if (!read.answer()) continue;
-      answers++;
       streamed.served.delete(number);
       streamed.served.set(number, read);
     }
   }
   for (const read of streamed.remote) dueAt = Math.min(dueAt, read.keep());
-  streamed.dueAt = dueAt;
+  streamed.dueAt = Math.min(streamed.dueAt, dueAt);
 }
 
 export function receiveAboutPieces(node: StreamingView, view: PeerFrameView, from: Member): void {

@@ -16,11 +16,15 @@ export interface StreamingFields {
     readonly remote: Set<RemoteRead>;
     /** When `served` or `remote` next needs a turn. */
     dueAt: number;
+    /** Slices may begin until the stores' budget has spent so much. */
+    workLimit: number;
   };
+  /** The next turn runs no job, because the stores have ended a long slice or have left a streamed read no work (apply.ts). */
+  mustStoresRest: boolean;
 }
 
 export type StreamingView = StreamingFields &
   Pick<SharedFields, 'nonce'> &
   Pick<ReplicationFields, 'peers'> &
-  Pick<RequestsFields, 'pausedJob' | 'requestTimeout'> &
+  Pick<RequestsFields, 'pausedJob' | 'requestTimeout' | 'storeBudget'> &
   PrefetchView;

@@ -89,7 +89,13 @@ export class PieceClients {
   finish(isLive: boolean): void {
     if (!isLive) return;
     const scenario = this.#scenario;
-    const isClean = () => scenario.replicas().every(({ store }) => stagedParts(store) === 0);
+    // A node that is cut off for good applies no expiry.
+    const isClean = () =>
+      scenario.reachable.every((id) =>
+        (scenario.cluster.node(id)?.state.groups ?? []).every(
+          ({ store }) => stagedParts(store) === 0,
+        ),
+      );
     const idleMs = IDLE_FACTOR * scenario.knobs.redeliverMs;
     const limit = { ms: idleMs + scenario.cluster.config.livenessMsMax, stepUs: 100_000 };
     if (isClean()) return;

@@ -111,11 +111,15 @@ export function storedPart(string: Collection, from: number, to: number): String
 /** A copy of the bytes [from, to). */
 export function readBlocks(string: Collection, from: number, to: number): Uint8Array {
   const bytes = new Uint8Array(to - from);
-  for (let at = from; at < to;) {
-    const part = storedPart(string, at, to);
-    if (part === null) break;
-    bytes.set(part.bytes, part.offset - from);
-    at = endOfBlock(string, part);
+  const { cells } = string;
+  const blockBytes = blockBytesIn(string);
+  const last = Math.floor((to - 1) / blockBytes);
+  let has = from < to && storedPart(string, from, to) !== null;
+  for (; has; has = blockNumberOf(cells.key) < last && cells.next()) {
+    const start = blockNumberOf(cells.key) * blockBytes;
+    const [offset, end] = [Math.max(from, start), Math.min(to, start + cells.value.bytes)];
+    const { source, at } = cells.value;
+    if (offset < end) copyBytes(bytes, offset - from, source, at + offset - start, end - offset);
   }
   return bytes;
 }

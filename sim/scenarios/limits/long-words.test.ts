@@ -242,3 +242,16 @@ test('a word above 512 MiB gets the error of Redis, with the limit', () => {
   client.sendRaw(setHead('k', 512 * MIB + 1));
   expect(client.texts(1)[0]).toMatch(/invalid bulk length .*proto-max-bulk-len.* 536870912 bytes/);
 });
+
+test('a client may leave within a long word at a node that still recovers', () => {
+  const { scenario, connect, other } = start();
+  scenario.kill(other);
+  scenario.start(other);
+  scenario.stallDisk(other, 500);
+  const client = connect(other);
+  client.sendRaw(setHead('k', 9 * MIB) + LONG);
+  scenario.pass(20);
+  client.connection.close(true);
+  scenario.converge();
+  expect(connect(other).ask('GET k')).toEqual(['$-1\r\n']);
+});

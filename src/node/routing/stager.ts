@@ -54,13 +54,16 @@ export function stagerOf(nodeOf: () => RoutingView & { readonly nonce: number })
     },
     sendErrand(connection, group, value) {
       const node = nodeOf();
+      const route = node.routes[group];
+      // A node that still recovers has sent no piece.
+      if (route === undefined) return;
       const client = new ClientRequester(node.connections, connection);
       // No read needs this write, and the connection may be lent to the reader by then.
       client.noteEntry = () => {};
       const errand = new Errand(client);
       const request = requestOf(errand, 0, encodeCommand({ operation: OPERATION.COMMANDS, value }));
       // Requests end late in a turn, so the next turn sends this one.
-      enqueue(node, node.routes[group]!, request, { reasons: [], resume: null, side: null });
+      enqueue(node, route, request, { reasons: [], resume: null, side: null });
     },
   };
 }

@@ -20,6 +20,7 @@ import { LOG_START } from '../core/wal/flush.ts';
 import { newWalOut } from '../core/wal/state.ts';
 import { serverStatus } from './admin/server-status.ts';
 import { awaitsRepair } from './apply.ts';
+import { exceededLimit } from './cache/oversized.ts';
 import { Cache } from './cache/state.ts';
 import { newLifecycle } from './charts/lifecycle.ts';
 import { Connections } from './clients/connection-table.ts';
@@ -166,7 +167,10 @@ export class Node implements NodeDriver {
           pubsub: pubSubServer(() => state),
           watching: watchingServer(() => state),
           crossings,
-          stager: stagerOf(() => state),
+          stager: stagerOf(
+            () => state,
+            (...word) => exceededLimit(state, ...word),
+          ),
           ring: () => ({
             groups: (state.ring?.groups ?? 1) - 1,
             tagPatterns: state.ring?.tagPatterns ?? '',

@@ -14,12 +14,12 @@ import { FAULT_CLASSES } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import {
   drawRunConfig,
-  drawValueFiles,
   type NodeKnobs,
   type RunConfig,
   type RunOverrides,
   withoutKinds,
 } from './config.ts';
+import { drawValueFiles } from './node-knobs.ts';
 import { NEMESIS_FAULT_KINDS, WHOLE_SCHEDULE, type WorkloadName } from './schedule.ts';
 import { rowFor } from './sorts.ts';
 import { TROUBLES, type Trouble } from './troubles.ts';

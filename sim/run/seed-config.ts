@@ -2,14 +2,9 @@
 import { FEATURE_LEVEL_MAX, SINCE } from '../../src/core/capabilities.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import { Streams } from '../world/streams.ts';
-import {
-  drawRunConfig,
-  drawValueFiles,
-  type NodeKnobs,
-  type RunConfig,
-  type RunOverrides,
-} from './config.ts';
+import { drawRunConfig, type NodeKnobs, type RunConfig, type RunOverrides } from './config.ts';
 import { drawDenseConfig } from './dense.ts';
+import { drawValueFiles } from './node-knobs.ts';
 
 const VALUE_FILES_PERMILLE = 600;
 const PIECES_PERMILLE = 250;

@@ -12,6 +12,7 @@
 
 import { type LogIndex, NEVER } from '../../../src/base/units.ts';
 import { WORK } from '../../../src/core/budget/budget.ts';
+import { piecesOf } from '../../../src/core/engine/collections/page.ts';
 import { liveKeys } from '../../../src/core/engine/totals.ts';
 import { isResumable } from '../../../src/core/protocol/state.ts';
 import { bytesBetween, lastIndex } from '../../../src/core/raft/log.ts';
@@ -31,6 +32,8 @@ const VALUE_BYTES = 128 * 1024;
 const BLOCK_WORK = 6 * WORK.KEY;
 /** A collection that outgrows its record gets its first pages in one slice. */
 const SLICE_PAGES_MAX = 32;
+/** Under a low `piece-threshold`, each of its values may become a run of so many blobs. */
+const RUN_BLOBS = piecesOf(VALUE_BYTES);
 
 interface GroupSeen {
   readonly appliedIndex: number;
@@ -70,7 +73,8 @@ export class TurnBudgetCheck {
     if (!isReplaced) {
       judge('results', rows - this.#keptRows, most);
       judge('new keys', newKeys, most);
-      judge('new pages', newPages, most + SLICE_PAGES_MAX);
+      const hasRuns = config.settings.named.pieceThreshold < VALUE_BYTES;
+      judge('new pages', newPages, most + SLICE_PAGES_MAX * (hasRuns ? RUN_BLOBS : 1));
       judge('units of work', storeBudget.spent, config.turnWorkMax + slice);
     }
     this.#requests = requests;

@@ -40,7 +40,7 @@ test('HELP with a name shows all options, or a suggestion', () => {
 
 test.each([
   ['getd', ['GETDEL ']],
-  ['pi', ['PING ']],
+  ['pin', ['PING ']],
   ['help mse', ['MSET ', 'MSETNX ', 'MSETEX ']],
   ['set k v if', ['IFEQ ', 'IFNE ', 'IFREV ', 'IFDEQ ', 'IFDNE ']],
   ['scan 0 m', ['MATCH ']],

@@ -41,7 +41,7 @@ test.each([
 
 test('a text that outgrows a value is too long, although its CBOR is not', () => {
   const text = Buffer.concat([Buffer.from('7a00160000', 'hex'), Buffer.alloc(0x16_0000)]);
-  expect(jsonOfCbor(text)).toBe(TOO_LONG);
+  expect(jsonOfCbor(text, 8 * 1024 * 1024) === TOO_LONG).toBe(true);
 });
 
 test('a long string keeps its escapes and its characters of several bytes', () => {

@@ -94,14 +94,16 @@ class Converter {
   #textBytes = 0;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
+  readonly #bytesMax: number;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   get isTooLong(): boolean {
-    return this.#textBytes > DOCUMENT_BYTES_MAX;
+    return this.#textBytes > this.#bytesMax;
   }
 
   get text(): Uint8Array {
@@ -199,8 +201,8 @@ class Converter {
 }
 
 /** Returns TOO_LONG if the text exceeds the limit of a value. It refuses damaged input. */
-export function jsonOfCbor(bytes: Uint8Array): Uint8Array {
-  const converter = new Converter(bytes);
+export function jsonOfCbor(bytes: Uint8Array, bytesMax = DOCUMENT_BYTES_MAX): Uint8Array {
+  const converter = new Converter(bytes, bytesMax);
   converter.item(0);
   if (converter.isTooLong) return TOO_LONG;
   expect(converter.at === bytes.length, DAMAGED);

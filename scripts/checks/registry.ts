@@ -221,6 +221,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-collections', run: 'node bench/main.ts collections', programs: VALKEY },
   { name: 'bench-collection-memory', run: 'node bench/main.ts collection-memory', short: '--mib 16 --bytes 200 --elements 600' },
   { name: 'bench-collection-sizes', run: 'node bench/main.ts collection-sizes', short: '--elements 100000' },
+  { name: 'bench-copies', run: 'node bench/main.ts copies', short: '--data-mib 32' },
   { name: 'bench-etcd', run: 'node bench/main.ts etcd', programs: KUBERNETES },
   { name: 'bench-follow', run: 'node bench/main.ts follow', short: '' },
   { name: 'bench-ranges', run: 'node bench/main.ts ranges', short: '--keys 100000' },

@@ -62,7 +62,7 @@ async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> 
     /^moves +the library tools/m,
     /^settings +CONFIG SET notify-keyspace-events AK$/m,
     /^settings +CONFIG SET maxmemory 2147483648 maxmemory-policy volatile-lru$/m,
-    /^quota +the keys need about \d+ B.* 2048 MiB or more$/m,
+    /^quota +the keys need about [\d.]+ KiB.* 2048 MiB or more$/m,
     /^memory +keys and small values stay in memory/m,
   );
   assert.doesNotMatch(checked.stdout, /secret|#[0-9a-f]{64}|XINFO HELP/);

@@ -10,6 +10,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../src/core/types.ts';
 import { freePort } from '../../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../../harness/cluster.ts';
 import { connect, putView, StandaloneNodes } from '../../harness/lone-node.ts';
+import { ask } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -61,6 +62,9 @@ async function refusePorts(standalone: StandaloneNodes, cluster: Cluster): Promi
 }
 
 async function refuseSizes(standalone: StandaloneNodes, cluster: Cluster): Promise<void> {
+  const limitValues = (size: string) =>
+    ask(cluster.address(2), 'CONFIG', 'SET', 'proto-max-bulk-len', size);
+  await limitValues('8mb');
   const connection = await connect(cluster.member(2).port);
   const requests: [ErrorCode, Partial<RequestView>][] = [
     ['KEY_TOO_LARGE', { key: new Uint8Array(KEY_BYTES_MAX + 1) }],
@@ -72,4 +76,5 @@ async function refuseSizes(standalone: StandaloneNodes, cluster: Cluster): Promi
     standalone.reported.push(code);
   }
   connection.close();
+  await limitValues('512mb');
 }

@@ -50,7 +50,7 @@ export function configOfSeed(seed: string, isDense: boolean, overrides: RunOverr
   const node = { ...drawn.node };
   for (const name of off) Object.assign(node, NODE_FEATURES[name]?.off);
   const isOn = (name: string): boolean =>
-    !off.includes(name) && (name !== 'queues' || clients !== 0);
+    !off.includes(name) && ((name !== 'queues' && name !== 'pieces') || clients !== 0);
   return { ...drawn, node, workloads: drawn.workloads.filter(isOn) };
 }
 

@@ -108,16 +108,16 @@ function withLargeCold() {
   for (const key of keys) client.ask(['SETRANGE', key, '250000', 'v']);
   scenario.pass(1_000);
   const { store } = scenario.state(1).groups[0]!;
-  return { scenario, client, store, expiries: keys.map((key) => `EXPIRE ${key} 9999`) };
+  return { scenario, client, store, appends: keys.map((key) => `APPEND ${key} v`) };
 }
 
 test('values leave again while one entry brings many of them back to memory', () => {
-  const { scenario, store, expiries } = withLargeCold();
+  const { scenario, store, appends } = withLargeCold();
   const clients = Array.from({ length: 20 }, () => new ScriptedRedisClient(scenario, 1));
   for (const client of clients) client.ask('PING');
-  const revision = store.revision + 2 * expiries.length;
+  const revision = store.revision + 2 * appends.length;
   for (const client of clients)
-    client.send(expiries.splice(0, 5).flatMap((it) => [it, `RPUSH queue ${VALUE.repeat(2)}`]));
+    client.send(appends.splice(0, 5).flatMap((it) => [it, `RPUSH queue ${VALUE.repeat(2)}`]));
   let [peakBytes, hasWaited] = [0, false];
   scenario.until(() => {
     peakBytes = Math.max(peakBytes, memoryUseOf(scenario.state(1)).memoryBytes);
@@ -131,9 +131,9 @@ test('values leave again while one entry brings many of them back to memory', ()
 });
 
 test('a pipeline that changes large cold values is split, so that other clients get their turns', () => {
-  const { scenario, client, store, expiries } = withLargeCold();
+  const { scenario, client, store, appends } = withLargeCold();
   const { appliedIndex } = store;
-  expect(new Set(client.ask(...expiries))).toEqual(new Set([':1\r\n']));
+  expect(new Set(client.ask(...appends))).toEqual(new Set([':250002\r\n']));
   expect(store.appliedIndex - appliedIndex).toBeGreaterThanOrEqual(10);
   scenario.finish();
 });

@@ -10,6 +10,7 @@
 
 import { ACCESS } from '../../access/rights.ts';
 import { storeCommand, storeCommandNamed } from '../../apply/table.ts';
+import { MAY_STREAM_AT } from '../../command.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
@@ -265,7 +266,10 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { login } = state;
   if (isWritingScript && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
   requests.pushWords(state.connection, frame, args, isWritingScript ? login.scriptAuthor : null);
-  if (command.streams !== null) requests.mayStreamLast();
+  // This is `mayStreamLast` without its call, which every read would pay for.
+  const row = requests.count - 1;
+  if (command.streams !== null && requests.operation[row] !== 0)
+    requests.commands[requests.at[row]! + MAY_STREAM_AT] = 1;
   const isMessage = (command.flags & COMMAND.PUBLISHES) !== 0;
   describeRow(state, requests, isMessage ? withLoneReceivers(out, command.isSharded) : REPLIES);
   call.lone = command;
@@ -366,7 +370,10 @@ function pushNative(state: RespState, out: ProtocolOut, operand: Span, reply: Re
   frame.valueAt = operand.at;
   frame.valueBytes = operand.bytes;
   requests.push(state.connection, frame, operand.source);
-  if (frame.command === REQUEST.GET) requests.mayStreamLast();
+  // This is `mayStreamLast` without its call, which every read would pay for.
+  const row = requests.count - 1;
+  if (frame.command === REQUEST.GET && requests.operation[row] !== 0)
+    requests.commands[requests.at[row]! + MAY_STREAM_AT] = 1;
   describeRow(state, requests, reply);
 }
 

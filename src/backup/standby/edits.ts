@@ -103,7 +103,7 @@ function stringEdits(
 }
 
 /**
- * A long string that is written anew must appear at once. So it is one long word, unless it is so sparse that
+ * A long string that is replaced must appear at once. So it is one long word, unless it is so sparse that
  * its ranges fit into one transaction. Any other collection is returned as it is.
  */
 export function asRewritten(value: Collection): Collection | Uint8Array {

@@ -37,6 +37,12 @@ export class RespWriter {
     copyBytes(this.arena.bytes, at, source, from, length);
   }
 
+  /** Like `copy` for all of `source`, which needs no view. */
+  whole(source: Uint8Array): void {
+    const at = this.arena.reserve(source.length);
+    this.arena.bytes.set(source, at);
+  }
+
   /** `text` starts with the error's word, such as ERR. */
   error(text: string): void {
     this.raw(`-${text.replace(/[\r\n]/g, ' ')}\r\n`);

@@ -125,30 +125,29 @@ function keysOf(command: Described): KeySpecification[] {
   return keys;
 }
 
-/** What follows from an entry's row. Deriving it takes much longer than writing it. */
-interface Facts {
-  readonly command: Described;
-  readonly flags: readonly string[];
-  readonly categories: readonly string[];
-  readonly keys: readonly KeySpecification[];
+type Describe = (out: RespWriter, entry: Entry<Answer>) => void;
+
+/** An entry's description is a constant of the program, so it is encoded once for each version of RESP. */
+function encodedOnce(describe: Describe): Describe {
+  const byVersion = [false, true].map(() => new WeakMap<Entry<Answer>, Uint8Array>());
+  return (out, entry) => {
+    const encoded = byVersion[Number(out.isResp3)]!;
+    const known = encoded.get(entry);
+    if (known !== undefined) return out.whole(known);
+    const { mark, arena } = out;
+    describe(out, entry);
+    encoded.set(entry, arena.bytes.slice(arena.start + mark, arena.used));
+  };
 }
 
-const FACTS = new WeakMap<Entry<Answer>, Facts>();
-
-function factsOf(entry: Entry<Answer>): Facts {
-  return FACTS.getOrInsertComputed(entry, () => {
-    const command = described(entry);
-    const categories = categoriesOf(command).map((name) => `@${name}`);
-    return { command, flags: flagsOf(command), categories, keys: keysOf(command) };
-  });
-}
-
-function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
-  const { command, flags, categories, keys } = factsOf(entry);
+const writeInfo: Describe = encodedOnce((out, entry) => {
+  const command = described(entry);
+  const categories = categoriesOf(command).map((name) => `@${name}`);
+  const keys = keysOf(command);
   out.array(10);
   out.string(command.name);
   out.integer(command.arity);
-  writeStatuses(out, flags);
+  writeStatuses(out, flagsOf(command));
   for (let n = 0; n < 3; n++) out.integer(command.keys[0] === 0 ? 0 : (command.keys[n] as number));
   writeStatuses(out, categories);
   // Tips are for clients of a Redis Cluster.
@@ -163,7 +162,7 @@ function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
   }
   out.array(entry.subcommands.length);
   for (const subcommand of entry.subcommands) writeInfo(out, subcommand);
-}
+});
 
 function writeArguments(out: RespWriter, list: readonly Argument[]): void {
   out.string('arguments');
@@ -188,18 +187,20 @@ function writeArguments(out: RespWriter, list: readonly Argument[]): void {
   }
 }
 
+const writeDoc: Describe = encodedOnce((out, entry) => {
+  const { name, summary, group, syntax } = described(entry);
+  out.string(name);
+  out.map(2 + Number(syntax !== '') + Number(entry.subcommands.length > 0));
+  for (const text of ['summary', summary, 'group', group]) out.string(text);
+  if (syntax !== '') writeArguments(out, argumentsOf(syntax));
+  if (entry.subcommands.length === 0) return;
+  out.string('subcommands');
+  writeDocs(out, entry.subcommands);
+});
+
 function writeDocs(out: RespWriter, entries: readonly Entry<Answer>[]): void {
   out.map(entries.length);
-  for (const entry of entries) {
-    const { name, summary, group, syntax } = described(entry);
-    out.string(name);
-    out.map(2 + Number(syntax !== '') + Number(entry.subcommands.length > 0));
-    for (const text of ['summary', summary, 'group', group]) out.string(text);
-    if (syntax !== '') writeArguments(out, argumentsOf(syntax));
-    if (entry.subcommands.length === 0) continue;
-    out.string('subcommands');
-    writeDocs(out, entry.subcommands);
-  }
+  for (const entry of entries) writeDoc(out, entry);
 }
 
 /** Null: the words are no filter. */

@@ -20,3 +20,14 @@ test('an older array, or one with its own buffer, frees nothing', () => {
   expect(pool.blank(8).byteOffset).toBe(256);
   expect(newer).toEqual(new Uint8Array(128).fill(7));
 });
+
+test('columns of other kinds are zero, aligned and apart', () => {
+  const pool = new BytePool(1024);
+  pool.blank(3).fill(1);
+  const columns = [5, 0, 16, 200].map((length) => pool.column(Float64Array, length));
+  for (const column of columns) {
+    expect([...column]).toEqual(new Array(column.length).fill(0));
+    column.fill(1);
+  }
+  expect(columns.map(({ length }) => length)).toEqual([5, 0, 16, 200]);
+});

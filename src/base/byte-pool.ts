@@ -10,6 +10,11 @@ import { align8 } from './bytes.ts';
 /** An array longer than this fraction of a buffer gets its own. */
 const SHARED_PER_BUFFER = 8;
 
+interface ColumnKind<Column> {
+  readonly BYTES_PER_ELEMENT: number;
+  new (buffer: ArrayBuffer, byteOffset: number, length: number): Column;
+}
+
 export class BytePool {
   readonly #bufferBytes: number;
   #buffer = new ArrayBuffer(0);
@@ -31,6 +36,12 @@ export class BytePool {
     return bytes;
   }
 
+  /** Like `blank`, for another kind of typed array. */
+  column<Column>(Kind: ColumnKind<Column>, length: number): Column {
+    const { buffer, byteOffset } = this.blank(length * Kind.BYTES_PER_ELEMENT);
+    return new Kind(buffer as ArrayBuffer, byteOffset, length);
+  }
+
   /** Reuses the space of `bytes` if it is the newest array. The caller must not use it again. */
   free(bytes: Uint8Array): void {
     const { buffer, byteOffset, length } = bytes;
@@ -45,3 +56,6 @@ export class BytePool {
     return copy;
   }
 }
+
+/** The pool for arrays that end with their request. They are never freed, so it affects no result. */
+export const BRIEF = new BytePool(16 * 1024);

@@ -496,6 +496,9 @@ export class Connections {
 
   /** Sends bytes outside of a flush. */
   send(connection: Connection, bytes: Uint8Array): void {
+    const { corked } = connection;
+    connection.corked = null;
+    if (corked !== null) this.send(connection, corked);
     this.#net.send(connection.id, bytes);
     connection.bytesOut += bytes.length;
     this.#activity.counts.bytesOut += bytes.length;

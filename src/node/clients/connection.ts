@@ -109,6 +109,9 @@ export class Connection {
   borrower: Borrower | null = null;
   /** Null until it has sent a pop that the store may hold. */
   receipts: PopReceipts | null = null;
+  /** Written replies that wait for the next ones, and since when (reply-sender.ts, rule 5). */
+  corked: Uint8Array | null = null;
+  corkedAt = 0;
   /** The streamed reply of which it has got a part. */
   outlet: Outlet | null = null;
 

@@ -6,10 +6,14 @@
  * 3. Once a flush has sent several megabytes to a Redis client, its other replies wait for a later turn.
  *    Copying them all at once could delay the heartbeats.
  * 4. The reply to a long EXEC waits until it is built (exec-builder.ts).
+ * 5. A report or a slow command ends its connection's part of a turn, so a pipeline of them would take a
+ *    system call for each reply. While the next turn can parse more of that pipeline, a few small replies
+ *    are *corked*: they wait for the next ones. The first flush without a new reply sends them.
  */
 import type { Millis } from '../../base/units.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
+import { isResumable } from '../../core/protocol/state.ts';
 import { FEATURE } from '../../core/protocol/wire.ts';
 import type { Connection } from './connection.ts';
 import { ExecBuilder } from './exec-builder.ts';
@@ -20,11 +24,13 @@ import { SLOT } from './slots.ts';
 
 /** Rule 3 applies from this many bytes. */
 const FLUSH_BYTES_MAX = 8 * 1024 * 1024;
+/** Replies that were corked so long ago are not corked again. */
+const CORK_MS = 2;
 
 export class ReplySender {
   /** The earliest time at which a postponed connection may go on. */
   deadline = Number.POSITIVE_INFINITY;
-  /** The connections whose next reply waits because of rules 2 to 4. */
+  /** The connections whose next reply waits because of rules 2 to 5. */
   readonly #postponed = new Set<Connection>();
   readonly #builder = new ExecBuilder();
   readonly #writer: ReplyWriter;
@@ -44,6 +50,11 @@ export class ReplySender {
   send(connection: Connection, now: Millis): void {
     const { slots, protocol } = connection;
     const isAnyOrder = (protocol.features & FEATURE.COMPLETION_ORDER) !== 0;
+    const { corked } = connection;
+    const { head } = slots;
+    if (corked === null) connection.corkedAt = now;
+    else this.#writer.uncork(corked);
+    connection.corked = null;
     let isInOrder = true;
     let lastWrite: number | null = null;
     for (let slot = slots.head; slot < slots.tail; slot++) {
@@ -61,8 +72,17 @@ export class ReplySender {
       }
       if (isInOrder) slots.head = slot + 1;
     }
-    this.#writer.flush(connection.id);
+    const isContinued = protocol.backlog.length > 0 && slots.head > head;
+    if (isContinued && this.#mayCork(connection, now)) connection.corked = this.#writer.cork();
+    if (connection.corked === null) this.#writer.flush(connection.id);
+    else this.#postpone(connection, now + 1);
     if (protocol.resp?.longExec) this.#awaitExec(connection, now);
+  }
+
+  /** Rule 5. The proof that a popped element has arrived counts on its reply having left. */
+  #mayCork({ slots, protocol, isClosing, receipts, corkedAt }: Connection, now: Millis): boolean {
+    if (slots.pending > 0 || protocol.resp === null || !isResumable(protocol)) return false;
+    return now < corkedAt + CORK_MS && receipts === null && !isClosing && !this.#intake.isStopping;
   }
 
   #awaitExec(connection: Connection, now: Millis): void {

@@ -222,3 +222,57 @@ describe('replies', () => {
     );
   });
 });
+
+describe('the replies to a pipeline of reports', () => {
+  const REPORT = 'COMMAND INFO nothing\r\n';
+  const UNKNOWN = '*1\r\n$-1\r\n';
+
+  /** Returns the fixture, and a function that runs a turn at a time and returns what it has sent. */
+  function pipeline(text: string) {
+    const { connections, sent } = new Fixture();
+    connections.receive(1, asciiBytes(text), millis(1));
+    const takeSent = () => sent.splice(0).map((bytes) => String.fromCharCode(...bytes));
+    function turn(now: number): string[] {
+      const { out } = connections;
+      const connection = connections.find(1)!;
+      connections.beginTurn(millis(now));
+      for (let row = 0; row < out.requests.count; row++) {
+        const slot = connections.openSlot(connection, row);
+        if (out.requests.operation[row] === 0) connections.answerLocally(connection, slot);
+      }
+      out.clear();
+      connections.flush(millis(now));
+      return takeSent();
+    }
+    return { connections, turn, takeSent };
+  }
+
+  test('leave together, although each takes a turn', () => {
+    const { turn } = pipeline(REPORT.repeat(3));
+    expect([1, 1, 1].map(turn)).toEqual([[], [], [UNKNOWN.repeat(3)]]);
+  });
+
+  test('do not wait for a request that its turn does not answer', () => {
+    const { turn } = pipeline(`${REPORT}GET key\r\n`);
+    expect([1, 1].map(turn)).toEqual([[], [UNKNOWN]]);
+  });
+
+  test('leave once the first of them has waited for 2 ms', () => {
+    const { turn } = pipeline(REPORT.repeat(5));
+    expect([1, 2, 3].map(turn)).toEqual([[], [], [UNKNOWN.repeat(3)]]);
+  });
+
+  test('leave if the rest of the pipeline is not parsed', () => {
+    const { connections, turn } = pipeline(REPORT.repeat(2));
+    turn(1);
+    connections.flow.throttle(connections.find(1)!, millis(1));
+    expect(turn(connections.sender.deadline)).toEqual([UNKNOWN]);
+  });
+
+  test('are not overtaken by a push', () => {
+    const { connections, turn, takeSent } = pipeline(REPORT.repeat(2));
+    turn(1);
+    connections.push(1, [asciiBytes('push')]);
+    expect(takeSent()).toEqual([UNKNOWN, 'push']);
+  });
+});

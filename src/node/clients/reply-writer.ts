@@ -7,6 +7,8 @@
  * 3. RESP replies have an arena of their own. A connection uses only one protocol.
  */
 
+import { BRIEF } from '../../base/byte-pool.ts';
+import { copyBytes } from '../../base/copy.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { REPLIES } from '../../core/commands/replies.ts';
@@ -45,6 +47,7 @@ import { SLOT, type Slots } from './slots.ts';
 const PIECE_BYTES = 4 * 1024 * 1024;
 /** `keepBriefly` copies a smaller reply. */
 const SHARED_BYTES_MIN = 64 * 1024;
+const CORKED_BYTES_MAX = 2048;
 
 /** What local replies need to know. */
 export interface LocalAnswers extends Server {
@@ -149,6 +152,21 @@ export class ReplyWriter {
   flush(id: ConnectionId): void {
     this.#sendFrames(id);
     this.#sendWritten(id);
+  }
+
+  /** In place of `flush`: takes a copy of a Redis client's unsent replies. Null: they are none or too many. */
+  cork(): Uint8Array | null {
+    const { arena } = this.#resp.out;
+    if (arena.pendingBytes === 0 || arena.pendingBytes > CORKED_BYTES_MAX) return null;
+    const corked = BRIEF.blank(arena.pendingBytes);
+    copyBytes(corked, 0, arena.bytes, arena.start, corked.length);
+    arena.used = arena.start;
+    return corked;
+  }
+
+  /** Puts what `cork` has taken before the next replies. */
+  uncork(corked: Uint8Array): void {
+    this.#resp.out.whole(corked);
   }
 
   takeSentBytes(): number {

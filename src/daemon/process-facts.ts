@@ -4,6 +4,9 @@ import { machine, release, totalmem, type } from 'node:os';
 import type { ProcessFacts } from '../core/protocol/resp/server.ts';
 import type { DaemonDisk } from '../runtime/disk/contract.ts';
 
+/** The kernel takes longer to report the resident size than INFO takes for all else. Redis samples it as often. */
+const RESIDENT_SAMPLE_MS = 100;
+
 /** Each node of a process gets a run id of its own. */
 export function openProcessFacts(
   ports: Pick<ProcessFacts, 'port' | 'httpPort'>,
@@ -12,7 +15,13 @@ export function openProcessFacts(
   const runId = randomBytes(20).toString('hex');
   const system = `${type()} ${release()} ${machine()}`;
   const systemMemoryBytes = totalmem();
+  let residentBytes = 0;
+  let sampledAt = Number.NEGATIVE_INFINITY;
   return () => {
+    if (performance.now() >= sampledAt + RESIDENT_SAMPLE_MS) {
+      residentBytes = process.memoryUsage.rss();
+      sampledAt = performance.now();
+    }
     const cpu = process.cpuUsage();
     return {
       runId,
@@ -20,7 +29,7 @@ export function openProcessFacts(
       system,
       port: ports.port,
       httpPort: ports.httpPort,
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes,
       systemMemoryBytes,
       userMicros: cpu.user,
       systemMicros: cpu.system,

@@ -195,10 +195,11 @@ export class RespWriter {
     this.raw(this.isResp3 ? '_\r\n' : '*-1\r\n');
   }
 
-  /** Makes a bulk string of all that was written since `mark`. */
-  endBulk(mark: number): void {
+  /** Makes a bulk string of all that was written since `mark`, or a text as `verbatim` does. */
+  endBulk(mark: number, isVerbatim = false): void {
     const end = this.mark;
-    this.raw(`$${end - mark}\r\n`);
+    if (isVerbatim && this.isResp3) this.raw(`=${end - mark + 4}\r\ntxt:`);
+    else this.#header(0x24, end - mark, 0);
     this.moveBefore(mark, end);
     this.raw('\r\n');
   }

@@ -105,10 +105,11 @@ function fieldsOf(client: ClientStatus, activity: Activity): ClientFields {
   };
 }
 
-const lineOf = (fields: ClientFields): string =>
-  Object.entries(fields)
-    .map(([name, value]) => `${name}=${value}`)
-    .join(' ');
+function lineOf(fields: ClientFields): string {
+  let line = '';
+  for (const name in fields) line += `${line === '' ? '' : ' '}${name}=${fields[name]}`;
+  return line;
+}
 
 export const describe = (client: ClientStatus, activity: Activity): string =>
   lineOf(fieldsOf(client, activity));

@@ -6,6 +6,7 @@ import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
+import type { RespWriter } from '../../../commands/writer.ts';
 import { redisVersionAt } from '../../../features/settings/public.ts';
 import { DATABASES } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
@@ -244,6 +245,20 @@ function roomOfAll(own: ServerStatus, answers: Answers): RoomLimit[] | null {
   return own.room()?.concat(others.filter(isOfNode)) ?? null;
 }
 
+/** It writes each piece by itself, because V8 joins strings more slowly than the writer copies them. */
+function writeSection(out: RespWriter, title: string, fields: Fields | string[]): void {
+  out.raw(`# ${title}\r\n`);
+  if (Array.isArray(fields)) for (const line of fields) out.raw(line);
+  else {
+    for (const name in fields) {
+      out.raw(name);
+      out.raw(':');
+      out.raw(`${fields[name]}`);
+      out.raw('\r\n');
+    }
+  }
+}
+
 /** Clients send INFO to connect, so it needs no leader. Only `INFO keyspace` asks the store. */
 export const info: Answer = (call) => {
   const { args, server, activity } = call;
@@ -263,17 +278,15 @@ export const info: Answer = (call) => {
         const databases = sizes.databases.map((own) => ({ ...own, keys: count(rows) }));
         sizes = { ...sizes, databases };
       }
-      let text = '';
+      const { mark } = out;
       for (const [title, read] of Object.entries(sectionsOf(call, status, sizes))) {
         const isDefault = wantsDefault && title !== 'Commandstats';
         const isIncluded = (wantsAll || isDefault) && title !== 'Room';
         if (!isIncluded && !wanted.has(title.toLowerCase())) continue;
-        const fields = read();
-        text += `${text === '' ? '' : '\r\n'}# ${title}\r\n`;
-        if (Array.isArray(fields)) text += fields.join('');
-        else for (const name in fields) text += `${name}:${fields[name]}\r\n`;
+        if (out.mark > mark) out.raw('\r\n');
+        writeSection(out, title, read());
       }
-      out.verbatim(text);
+      out.endBulk(mark, true);
     };
   if (wanted.has('room') && count === null && server.level() >= SINCE.askingForRoom)
     return inOrder(call, asking({ kind: 'ROOM', node: ALL_NODES, text: '' }, replyWith));

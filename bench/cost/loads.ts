@@ -55,6 +55,7 @@ function batchOf([wordsOf, reply]: Requests, number: number, hasPing = false): B
 const SET: Requests = [(n) => ['SET', `key:${scattered(n)}`, 'xxx'], OK];
 const SET_EX: Requests = [(n) => ['SET', `timed:${scattered(n)}`, 'xxx', 'EX', '3600'], OK];
 const GET: Requests = [(n) => ['GET', `key:${scattered(n)}`], VALUE];
+const TTL: Requests = [(n) => ['TTL', `timed:${scattered(n)}`], INTEGER];
 const HSET: Requests = [(n) => ['HSET', 'hash', `element:${scattered(n)}`, digits(n)], INTEGER];
 const HGET: Requests = [(n) => ['HGET', 'hash', `element:${scattered(n)}`], VALUE];
 const LPUSH: Requests = [() => ['LPUSH', 'list', 'xxx'], INTEGER];
@@ -100,4 +101,5 @@ export const COST_LOADS: readonly CostLoad[] = [
   pipelined('lpush', LPUSH, filling(LPUSH)),
   pipelined('zadd', ZADD, filling(ZADD)),
   pipelined('unlock', RELEASE, locks),
+  pipelined('ttl', TTL, filling(SET_EX)),
 ];

@@ -2,6 +2,7 @@
  * Finds the rows of a caller's keys by their hash. It is a chained hash table in typed arrays, so
  * growing it touches no key object.
  */
+import { BRIEF } from './byte-pool.ts';
 
 /** Larger arrays are freed by `clear`. */
 export const ROWS_KEPT = 1024;
@@ -16,9 +17,9 @@ export class KeyIndex {
   /** It starts with room for at least so many rows, which are at least 2. */
   constructor(expectedRows = ROWS_KEPT) {
     const rows = 1 << (32 - Math.clz32(expectedRows - 1));
-    this.#hashes = new Int32Array(rows);
-    this.#next = new Int32Array(rows);
-    this.#buckets = new Int32Array(rows).fill(NO_ROW);
+    this.#hashes = BRIEF.column(Int32Array, rows);
+    this.#next = BRIEF.column(Int32Array, rows);
+    this.#buckets = BRIEF.column(Int32Array, rows).fill(NO_ROW);
   }
 
   /** The latest row with this hash. */

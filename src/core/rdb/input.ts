@@ -6,7 +6,7 @@
  * 3. A string that it returns stays valid. It may be a view of a chunk, so chunks must not change.
  * 4. Damaged input is refused, so run the job through `refusalIn`.
  */
-import { concatBytes, getU16, getU32, getU32BE, joinU64 } from '../../base/bytes.ts';
+import { concatBytes, getU32, getU32BE, joinU64 } from '../../base/bytes.ts';
 import { formatInteger } from '../../base/text.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
@@ -123,7 +123,12 @@ export class RdbInput {
     const first = this.#at < this.#bytes.length ? this.#bytes[this.#at++]! : yield* this.byte();
     this.meter.spend(4 * WORK.CELL);
     if (first === PREFIX.LZF) return yield* this.#compressed();
-    if (first >= PREFIX.I8) return formatInteger(yield* this.#integer(first));
+    if (first >= PREFIX.I8) {
+      expect(first <= PREFIX.I32, NO_LENGTH);
+      const count = 1 << (first - PREFIX.I8);
+      if (this.#at + count > this.#bytes.length) yield* this.#need(count);
+      return formatInteger(this.#integer(count));
+    }
     const length = first < 0x40 ? first : yield* this.#longLength(first);
     if (length > this.stringBytesMax) return yield* this.#skip(length);
     if (this.#at + length > this.#bytes.length) yield* this.#need(length);
@@ -139,11 +144,12 @@ export class RdbInput {
     return joinU64(getU32BE(bytes, 0), getU32BE(bytes, 4));
   }
 
-  *#integer(first: number): Job<number> {
-    if (first === PREFIX.I8) return ((yield* this.byte()) << 24) >> 24;
-    if (first === PREFIX.I16) return (getU16(yield* this.bytes(2), 0) << 16) >> 16;
-    expect(first === PREFIX.I32, NO_LENGTH);
-    return getU32(yield* this.bytes(4), 0) | 0;
+  /** Reads a signed integer of 1, 2 or 4 bytes, which have arrived. */
+  #integer(count: number): number {
+    let value = 0;
+    for (let left = count; left > 0; left--)
+      value = (value >>> 8) | (this.#bytes[this.#at++]! << 24);
+    return value >> (32 - 8 * count);
   }
 
   *#compressed(): Job<Uint8Array> {

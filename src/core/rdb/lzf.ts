@@ -5,6 +5,8 @@
  *   LLLDDDDD DDDDDDDD              a copy of L + 2 bytes from D + 1 bytes back, for L from 1 to 6
  *   111DDDDD LLLLLLLL DDDDDDDD     the same with L + 9 bytes
  */
+
+import { BRIEF } from '../../base/byte-pool.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
@@ -64,7 +66,7 @@ function expandPiece(packed: Uint8Array, bytes: Uint8Array, place: { from: numbe
 
 /** The result may be longer than `bytes`. It depends on nothing else, because scripts may store it. */
 export function* compress(bytes: Uint8Array, meter: Meter): Job<Uint8Array> {
-  const packed = new Uint8Array(bytes.length + Math.ceil(bytes.length / 16));
+  const packed = BRIEF.blank(bytes.length + Math.ceil(bytes.length / 16));
   let used = 0;
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
     const piece = bytes.subarray(at, at + PIECE_BYTES);

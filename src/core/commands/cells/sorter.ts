@@ -2,6 +2,7 @@
  * Copies of members with scores, for results that are in no stored order. They lie outside the
  * JavaScript heap, count towards the request's limit, and are sorted in slices.
  */
+import { BRIEF } from '../../../base/byte-pool.ts';
 import { copyBytes, equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
 import { grown } from '../../../base/lists.ts';
@@ -48,9 +49,9 @@ export class Sorter {
   /** It starts with room for about `expectedRows`, because each growth costs more than sorting a few rows. */
   constructor(keys: KeySpace, expectedRows = 0) {
     const rows = Math.max(ROWS_FIRST.MIN, Math.min(ROWS_FIRST.MAX, expectedRows));
-    this.scores = new Float64Array(rows);
-    this.#starts = new Int32Array(rows + 1);
-    this.#bytes = new Uint8Array(USUAL_MEMBER_BYTES * rows);
+    this.scores = BRIEF.column(Float64Array, rows);
+    this.#starts = BRIEF.column(Int32Array, rows + 1);
+    this.#bytes = BRIEF.blank(USUAL_MEMBER_BYTES * rows);
     this.#keys = keys;
   }
 
@@ -63,11 +64,11 @@ export class Sorter {
     const used = this.#starts[this.count]!;
     this.#keys.charge(ROW_BYTES + bytes);
     if (this.count === this.scores.length) {
-      this.scores = grown(this.scores, new Float64Array(2 * this.count));
-      this.#starts = grown(this.#starts, new Int32Array(2 * this.count + 1));
+      this.scores = grown(this.scores, BRIEF.column(Float64Array, 2 * this.count));
+      this.#starts = grown(this.#starts, BRIEF.column(Int32Array, 2 * this.count + 1));
     }
     if (used + bytes > this.#bytes.length) {
-      this.#bytes = grown(this.#bytes.subarray(0, used), new Uint8Array(2 * used + bytes));
+      this.#bytes = grown(this.#bytes.subarray(0, used), BRIEF.blank(2 * used + bytes));
     }
     copyBytes(this.#bytes, used, source, at, bytes);
     const first = this.#bytes;
@@ -133,9 +134,9 @@ class MergeSort {
   readonly #skipsSorted: boolean;
 
   constructor(count: number, numbers: Float64Array, members: Members, skipsSorted: boolean) {
-    this.rows = new Int32Array(count);
-    this.#merged = new Int32Array(count);
-    this.#heads = new Int32Array(count);
+    this.rows = BRIEF.column(Int32Array, count);
+    this.#merged = BRIEF.column(Int32Array, count);
+    this.#heads = BRIEF.column(Int32Array, count);
     this.#numbers = numbers;
     this.#members = members;
     this.#skipsSorted = skipsSorted;

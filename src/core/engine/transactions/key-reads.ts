@@ -14,6 +14,9 @@ import type { TxRows } from './rows.ts';
 
 /** A command that can reply in pieces does so if its rows would be longer. */
 const ROWS_BYTES_MAX = 1024 * 1024;
+/** The bytes of each type's name, by its code. */
+const TYPE_NAMES = new Map<number, Uint8Array>();
+const encodeName = (type: number): Uint8Array => asciiBytes(nameOfType(type));
 
 export function readKey(context: TxContext, key: DraftKey): void {
   const { command, draft, progress, rows, now } = context;
@@ -53,7 +56,7 @@ export function readKey(context: TxContext, key: DraftKey): void {
 /** If the key holds a collection, pushes WRONG_TYPE with the name of its type. */
 export function refusesCollection(rows: TxRows, { type, revision }: DraftKey): boolean {
   if (type === TYPE.STRING || type === TYPE.LONG_STRING) return false;
-  const name = asciiBytes(nameOfType(type));
+  const name = TYPE_NAMES.getOrInsertComputed(type, encodeName);
   rows.push(STATUS.WRONG_TYPE, revision);
   rows.append(name, 0, name.length);
   return true;

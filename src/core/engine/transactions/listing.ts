@@ -21,6 +21,7 @@ import { SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../../transaction.ts';
 import type { TxReader } from '../../transaction-reader.ts';
 import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import type { Hashed } from '../table/iterator.ts';
+import { hasPassed } from '../table/record.ts';
 import { SHARDS } from '../table/shard.ts';
 import type { TxContext } from './context.ts';
 import { countUnexpired, KeyWalk } from './key-walk.ts';
@@ -169,8 +170,15 @@ function* nextKey(context: TxContext): Job<KeyWalk | null> {
 
 function* writeCount({ budget, draft, rows }: TxContext): Job {
   if (!draft.isCounted) {
-    let keys = 0;
-    for (let shard = 0; shard < SHARDS; shard++) {
+    const { table } = draft;
+    const leastWork = WORK.STEP * SHARDS;
+    const mayHaveExpired =
+      table.expiringLeases > 0 || hasPassed(table.earliestDeadline(), draft.logTime);
+    // The loop would then find the table's count, with the least work and without a pause.
+    const isKnown = !mayHaveExpired && budget.spent + leastWork < budget.limit;
+    if (isKnown) budget.spent += leastWork;
+    let keys = isKnown ? table.keys : 0;
+    for (let shard = 0; shard < SHARDS && !isKnown; shard++) {
       if (budget.isSpent) yield;
       keys += countUnexpired(draft, shard);
     }

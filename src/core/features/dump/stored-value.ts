@@ -37,10 +37,11 @@ function each<Item>(cells: Cells, read: (rank: number) => Item, ranks?: Ranks): 
 
 /** Like `each`, for a `read` that moves the cells itself. */
 function byRank<Item>({ from, to }: Ranks, read: (rank: number) => Item): Counted<Item> {
-  function* items() {
-    for (let rank = from; rank < to; rank++) yield read(rank);
-  }
-  return { count: to - from, items: items() };
+  return { count: to - from, items: itemsOf(from, to, read) };
+}
+
+function* itemsOf<Item>(from: number, to: number, read: (rank: number) => Item): Iterable<Item> {
+  for (let rank = from; rank < to; rank++) yield read(rank);
 }
 
 /** Whether it is a stream with producers or released entries, which only Redis 8.8 has a form for. */

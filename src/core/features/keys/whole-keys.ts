@@ -4,7 +4,6 @@ import { equalBytes } from '../../../base/bytes.ts';
 import { parseI64 } from '../../../base/text.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
-import { latin1 } from '../../commands/arguments.ts';
 import { encodingOf } from '../../commands/cells/encodings.ts';
 import { hasFlushSyntax, readDatabase } from '../../commands/databases.ts';
 import { tooManyBlocksText } from '../../commands/key-space.ts';
@@ -53,8 +52,10 @@ const RENAMED = either(OK, NO_SUCH_KEY);
 const TYPE: Reply = (out, rows) => {
   const status = rows.next();
   const { source, valueAt, valueBytes } = rows;
-  if (status !== STATUS.WRONG_TYPE) out.raw(status === STATUS.VALUE ? '+string\r\n' : '+none\r\n');
-  else out.raw(`+${latin1(source.subarray(valueAt, valueAt + valueBytes))}\r\n`);
+  if (status !== STATUS.WRONG_TYPE) return out.status(status === STATUS.VALUE ? 'string' : 'none');
+  out.raw('+');
+  out.copy(source, valueAt, valueBytes);
+  out.raw('\r\n');
 };
 
 const RENAMED_IF_NEW: Reply = (out, rows) => {

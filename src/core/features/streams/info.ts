@@ -42,10 +42,12 @@ interface Report {
 const sizeOf = ({ from, to }: Ranks): number => to - from;
 
 function writeFields(out: RespWriter, fields: Record<string, string | number | bigint | null>) {
-  for (const [name, value] of Object.entries(fields)) {
+  for (const name in fields) {
+    const value = fields[name] ?? null;
     out.string(name);
     if (value === null) out.null();
     else if (typeof value === 'string') out.string(value);
+    else if (typeof value === 'number' && Number.isSafeInteger(value)) out.integer(value);
     else out.bigint(BigInt(value));
   }
 }

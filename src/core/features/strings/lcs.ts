@@ -1,4 +1,5 @@
 /** LCS finds the longest common subsequence of two values, by dynamic programming. */
+import { BRIEF } from '../../../base/byte-pool.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
@@ -46,7 +47,8 @@ const wordsFor = (bits: number): number => (bits + 31) >>> 5;
 /** For each byte that `left` has: a bit for each of its places in `right`. */
 function placesOf(left: Uint8Array, right: Uint8Array): (Int32Array | null)[] {
   const places: (Int32Array | null)[] = new Array(256).fill(null);
-  for (let i = 0; i < left.length; i++) places[left[i]!] ??= new Int32Array(wordsFor(right.length));
+  for (let i = 0; i < left.length; i++)
+    places[left[i]!] ??= BRIEF.column(Int32Array, wordsFor(right.length));
   for (let j = 0; j < right.length; j++) {
     const bits = places[right[j]!]!;
     if (bits !== null) bits[j >>> 5]! |= 1 << j;
@@ -61,7 +63,7 @@ function placesOf(left: Uint8Array, right: Uint8Array): (Int32Array | null)[] {
 function tableOf(left: Uint8Array, right: Uint8Array): Int32Array {
   const words = wordsFor(right.length);
   const places = placesOf(left, right);
-  const table = new Int32Array((left.length + 1) * words);
+  const table = BRIEF.column(Int32Array, (left.length + 1) * words);
   for (let i = 0, at = 0; i < left.length; i++) {
     const bits = places[left[i]!]!;
     for (let word = 0, carry = 0; word < words; word++, at++) {
@@ -134,7 +136,7 @@ const lcs: Run = (args, keys, out) => {
     out.string('len');
   }
   if (options.wantsPlaces || options.wantsLength) return out.integer(total);
-  const common = new Uint8Array(total);
+  const common = BRIEF.blank(total);
   let end = total;
   for (const match of matches) {
     end -= match.length;

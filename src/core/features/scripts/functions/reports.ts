@@ -9,6 +9,7 @@ import type { LibraryFunction } from '../../../commands/script-engine.ts';
 import { FLAG_BY_NAME } from '../../../commands/shebang.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { OPCODE, VERSION } from '../../../rdb/format.ts';
+import type { RdbOutput } from '../../../rdb/output.ts';
 import { replyWithPayload } from '../../../rdb/payload.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
 import { Libraries } from './libraries.ts';
@@ -59,7 +60,7 @@ function writeFunction(out: RespWriter, { name, description, flags }: LibraryFun
   for (const text of ['name', name, 'description']) out.string(text);
   if (description === null) out.null();
   else out.string(description);
-  const set = [...FLAG_BY_NAME].filter(([, flag]) => (flags & flag) !== 0);
+  const set = flags === 0 ? [] : [...FLAG_BY_NAME].filter(([, flag]) => (flags & flag) !== 0);
   out.string('flags');
   out.set(set.length);
   for (const [word] of set) out.raw(`+${word}\r\n`);
@@ -78,15 +79,16 @@ export const stats: Run = (_args, keys, out) => {
   out.fields(Object.entries({ libraries_count: listed.length, functions_count: count }));
 };
 
+function* writeSources(output: RdbOutput, libraries: Libraries): Job<number> {
+  for (const name of libraries.names) {
+    output.byte(OPCODE.FUNCTION);
+    yield* output.string(sourceIn(libraries.recordOf(name)));
+  }
+  return VERSION.COMMON;
+}
+
 export const dump: Run = (_args, keys, out) =>
-  replyWithPayload(out, keys, function* (output) {
-    const libraries = new Libraries(keys);
-    for (const name of libraries.names) {
-      output.byte(OPCODE.FUNCTION);
-      yield* output.string(sourceIn(libraries.recordOf(name)));
-    }
-    return VERSION.COMMON;
-  });
+  replyWithPayload(out, keys, (output) => writeSources(output, new Libraries(keys)));
 
 /** The words that FUNCTION ADOPT takes. */
 export function* offer(_: Arguments, keys: KeySpace, out: RespWriter): Job {

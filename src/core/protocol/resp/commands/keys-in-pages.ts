@@ -45,11 +45,11 @@ export function continueListing(call: Call, state: RespState, listing: Listing):
   return (out, rows) => {
     const page = readPage(rows);
     listing.cursor = page.cursor;
-    if (page.count > 0) listing.pages.push(encodeKeys(page.keys));
+    if (page.count > 0 && page.cursor !== 0) listing.pages.push(encodeKeys(page.keys));
     listing.keys += page.count;
     listing.bytes += page.keys.length;
     if (listing.bytes > bytesMax) out.error(`${TOO_MANY_KEYS_TEXT} (${limit})`);
-    else if (page.cursor === 0) writeListing(out, listing);
+    else if (page.cursor === 0) writeListing(out, listing, page.keys);
     else return;
     state.listing = null;
   };
@@ -61,11 +61,12 @@ function encodeKeys(keys: Uint8Array): Uint8Array {
   return out.arena.take().slice();
 }
 
-function writeListing(out: RespWriter, { keys, pages }: Listing): void {
+function writeListing(out: RespWriter, { keys, pages }: Listing, lastKeys: Uint8Array): void {
   out.array(keys);
   let at = out.arena.reserve(pages.reduce((bytes, page) => bytes + page.length, 0));
   for (const page of pages) {
     out.arena.bytes.set(page, at);
     at += page.length;
   }
+  writeKeys(out, lastKeys);
 }

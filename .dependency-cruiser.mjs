@@ -98,7 +98,7 @@ const PASSIVE = nodeFolders('charts', 'metrics', 'raft-trace');
 /** The folders of src/runtime. Each imports only those before it, even types. */
 export const RUNTIME_ORDER = [
   ...['log', 'supervision', 'tls', 'disk', 'peers', 'net', 'native', 'memory'],
-  ...['access', 'members', 'apply', 'etcd-files', 'warm-up'],
+  ...['access', 'members', 'apply', 'etcd-files'],
 ];
 /** The same for src/operator. The folders from `http` on have the routes. */
 export const OPERATOR_ORDER = [

@@ -85,12 +85,6 @@ export const TREES: Flag<readonly string[]> = {
   otherwise: [],
 };
 
-export const IDLE = integer(
-  'our nodes warm themselves up, and get so many seconds for that after their start',
-  undefined,
-  [0, 3600],
-);
-
 export const SERVE_FLAGS: Flag<readonly string[]> = {
   argument: '<text>',
   help: 'more flags for the nodes of this tree',

@@ -33,30 +33,16 @@ export interface NodesOptions extends Pick<Contestant, 'fill'> {
   readonly hasTls?: boolean;
   /** The load goes to a follower, and not to the leader. */
   readonly isAtFollower?: boolean;
-  /**
-   * The nodes run their own warm-up (ADR 0059), and get so many seconds for it after their start. Without
-   * this they have none, because they would run it during the turns of other contestants.
-   */
-  readonly warmUpSeconds?: number | undefined;
 }
 
 export function nodes(name: string, options: NodesOptions = {}): Contestant<Nodes> {
-  const {
-    size = 1,
-    tree = ROOT,
-    flags = [],
-    nodeFlags = [],
-    hasTls,
-    fill,
-    warmUpSeconds,
-  } = options;
+  const { size = 1, tree = ROOT, flags = [], nodeFlags = [], hasTls, fill } = options;
   const launcher = resolve(tree, 'bin/kv');
   if (!existsSync(launcher)) {
     throw new CannotRun(`--against needs a source tree, but ${tree} has no bin/kv`);
   }
-  const warmUp = warmUpSeconds === undefined ? 'off' : 'on';
   const boot: Contestant<Nodes>['boot'] = async (folder, cleanup) => {
-    const env = { ...process.env, APEX_WARM_UP: warmUp, NODE_OPTIONS: nodeFlags.join(' ') };
+    const env = { ...process.env, NODE_OPTIONS: nodeFlags.join(' ') };
     const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
     const plan = { name, folder, size, env, argsOf, ...(hasTls && { tls: 'require' as const }) };
     const cluster = await Cluster.boot(plan, false, Array(size).fill([launcher]));
@@ -64,7 +50,6 @@ export function nodes(name: string, options: NodesOptions = {}): Contestant<Node
     for (const setting of Object.entries(options.settings ?? {})) {
       await configure(cluster, setting, launcher);
     }
-    await sleep(1000 * (warmUpSeconds ?? 0));
     const server = serverOf(cluster, options);
     await server.findLeader();
     return server;

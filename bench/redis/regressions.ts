@@ -35,7 +35,6 @@ const FLAGS = {
   rounds: flag.rounds(JUDGED_ROUNDS),
   seconds: secondsFlag(0.5),
   warmUp: flag.integer('requests of each load that do not count, at least', 10_000),
-  idle: flag.IDLE,
   serveFlags: flag.SERVE_FLAGS,
   server: flag.SERVER,
 };
@@ -54,7 +53,7 @@ function rowsOf(flags: Flags, tree: string, setup: Setup, hasTls: boolean): Row[
   const fill = hasTls ? undefined : (server: Server) => writeKeys(server, program);
   const own = { ...nodesIn(setup), hasTls, fill };
   const serveFlags = [...NATIVE, ...flags.serveFlags];
-  const ours = nodes('this', { ...own, flags: serveFlags, warmUpSeconds: flags.idle });
+  const ours = nodes('this', { ...own, flags: serveFlags });
   const theirs = nodes(tree, { ...own, tree, flags: NATIVE });
   const copy = nodes('its copy', { ...own, tree, flags: NATIVE });
   return loadsNamed(flags.only)

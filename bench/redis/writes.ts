@@ -65,7 +65,6 @@ const FLAGS = {
   seconds: secondsFlag(1),
   warmUp: flag.integer("requests that warm a node up, instead of the load's own number", undefined),
   first: flag.integer('the same for the requests of a run that is not warm', undefined),
-  idle: flag.IDLE,
   against: flag.TREES,
   serveFlags: flag.SERVE_FLAGS,
   server: flag.SERVER,
@@ -109,8 +108,7 @@ function loadOf(flags: Flags, name: string, state: State): Load {
 
 /** Other trees are also compared with Valkey, which needs no further run. */
 function pairsOf(flags: Flags, load: string, setup: Setup, target?: number): Pair<Contestant>[] {
-  const warmUpSeconds = flags.idle;
-  const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower', warmUpSeconds };
+  const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower' };
   const ours = nodes('this', { ...own, flags: [...NATIVE, ...flags.serveFlags] });
   const trees = flags.against.map((tree) => nodes(tree, { ...own, tree, flags: NATIVE }));
   const peers = chosen(flags, PEERS, flags.only.includes('no-valkey') ? [] : ['always']);

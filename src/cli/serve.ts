@@ -183,7 +183,6 @@ async function runNode(
     logins: joinLoginsOf(flags),
     hasDirectReads: flags.directReads === 'on',
     ownsProcess: true,
-    warmsUp: flags.warmUp === 'on',
     usesAio: flags.aio === 'on',
     syncsInTurn: flags.syncInTurn === 'on',
     journal: null,

@@ -39,7 +39,6 @@ import { Watch } from '../operator/changes/state-changes.ts';
 import type { Grammar } from '../operator/console/consoles.ts';
 import { fillWarnings } from '../operator/health/fill.ts';
 import { groupWarnings } from '../operator/health/groups.ts';
-import { checksOf, isReady } from '../operator/health/health.ts';
 import type { Host, Surroundings } from '../operator/host.ts';
 import { type OperatorSide, serveHttp } from '../operator/server.ts';
 import { restoreWarnings } from '../operator/standby/own-view.ts';
@@ -66,7 +65,7 @@ import { loadRoster } from '../runtime/members/saved-roster.ts';
 import { loadSecret } from '../runtime/members/secret-files.ts';
 import { SecretHost } from '../runtime/members/secret-host.ts';
 import { BufferScavenger, openBufferHeap } from '../runtime/memory/buffers.ts';
-import { type Collector, openCollector } from '../runtime/memory/collector.ts';
+import { openCollector } from '../runtime/memory/collector.ts';
 import { memoryLimitBytes, spareMemoryBytes } from '../runtime/memory/limit.ts';
 import { openMemory } from '../runtime/memory/open.ts';
 import { releaseFreedMemory } from '../runtime/memory/release.ts';
@@ -86,7 +85,6 @@ import type { Helper } from '../runtime/supervision/contract.ts';
 import { type HelperStatus, Supervisor } from '../runtime/supervision/supervisor.ts';
 import { type NodeTls, TLS_FIRST_BYTE } from '../runtime/tls/node-tls.ts';
 import { TurnLoop } from '../runtime/turn-loop.ts';
-import { OUTCOME_TEXTS, WarmUp } from '../runtime/warm-up/warm-up.ts';
 import { snowball } from '../stemmers/snowball.ts';
 import { openProcessFacts } from './process-facts.ts';
 
@@ -123,8 +121,6 @@ export interface DaemonOptions extends RosterSources {
   readonly hasDirectReads?: boolean;
   /** True: the process runs only this node, so the node may tune malloc and V8's collector. */
   readonly ownsProcess?: boolean;
-  /** True: the node warms its code up while it is idle. */
-  readonly warmsUp?: boolean;
   /** Whether flushes may use Linux AIO, and whether a turn may wait for one. Both can block the loop. */
   readonly usesAio?: boolean;
   readonly syncsInTurn?: boolean;
@@ -184,7 +180,6 @@ export class Daemon {
   readonly #operator: OperatorSide;
   readonly #supervisor: Supervisor;
   readonly #stopReleasing: () => void;
-  readonly #warmUp: WarmUp | null;
   /** Set when a vital helper is down for good. */
   #loss: Failure | null = null;
   #isOver = false;
@@ -275,7 +270,6 @@ export class Daemon {
     });
     this.#operator = this.#openHttp();
     this.#disk.onSynced = this.#operator.synced;
-    this.#warmUp = options.warmsUp === true ? this.#openWarmUp(collector) : null;
     this.#stopReleasing = releaseFreedMemory({
       slabs: () => storesOf(node.state).map(({ slab }) => slab),
       bufferBytes: () => bufferBytes(node.state),
@@ -306,7 +300,6 @@ export class Daemon {
   stop(): void {
     this.#supervisor.stop(['clients', 'peers']);
     this.net.stopListening();
-    this.#warmUp?.stop();
     // Its idle client connection would delay the stop.
     this.#operator.disconnect();
     this.#loop.accept({ kind: 'admin', request: { kind: 'stop' } });
@@ -358,32 +351,6 @@ export class Daemon {
     const { disk, hasDirectReads = true } = this.#options;
     if (!hasDirectReads || disk.addon === null || !(this.net instanceof NativeNet)) return null;
     return this.net.openReader(disk.addon, (event) => this.#loop.accept(event));
-  }
-
-  #openWarmUp(collector: Collector): WarmUp {
-    const node = this.node.state;
-    return new WarmUp({
-      model: { config: node.givenConfig, ports: node.ports, stopwatch },
-      clock: SYSTEM_CLOCK,
-      collector,
-      cpuMs: () => {
-        const { user, system } = process.threadCpuUsage();
-        return (user + system) / 1000;
-      },
-      spareBytes: () => spareMemoryBytes(node.config.memoryLimitBytes),
-      isReady: () => isReady(checksOf(node, this.#surroundings())),
-      // HTTP and direct reads take no turn, and a paused job has turns without any event.
-      activity: () => this.#loop.turns + performance.nodeTiming.uvMetricsInfo.events,
-      writes: () => node.counters.puts,
-      ended: (outcome) => {
-        const line = { component: 'node', event: 'node.warm-up', outcome } as const;
-        this.#options.log.info(line, OUTCOME_TEXTS[outcome]);
-      },
-      failed: (err) => {
-        const line = { component: 'node', event: 'node.warning', err } as const;
-        this.#options.log.warn(line, 'the warm-up has failed. Only the first requests are slower');
-      },
-    });
   }
 
   #supervise(): Supervisor {
@@ -533,7 +500,6 @@ export class Daemon {
     this.#operator.end();
     this.access.passwords.close();
     this.#stopReleasing();
-    this.#warmUp?.stop();
     this.#supervisor.stop(['clients', 'peers', 'gossip']);
     const isClean = this.node.failure === null && end.kind !== 'violated';
     void this.#drainClients(isClean).then(() => this.#ending.resolve(end));

@@ -71,7 +71,6 @@ export interface ServeFlags extends PasswordFlags, JoinLoginFlags {
   readonly net: Implementation | null;
   readonly netThread: NetThread;
   readonly directReads: 'on' | 'off';
-  readonly warmUp: 'on' | 'off';
   readonly aio: 'on' | 'off';
   readonly syncInTurn: 'on' | 'off';
   readonly tls: ServeTls | null;
@@ -192,11 +191,6 @@ export function serveOptions(): Option[] {
       '--direct-reads <mode>',
       'let the native helper answer simple reads from memory',
       'on',
-    ),
-    onOffOption(
-      '--warm-up <mode>',
-      'compile the code of requests after the start, while the node is idle',
-      'off',
     ),
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
       IMPLEMENTATIONS,

@@ -2,4 +2,4 @@
 // change to an exported function.
 #pragma once
 
-inline constexpr int kAddonVersion = 26;
+inline constexpr int kAddonVersion = 27;

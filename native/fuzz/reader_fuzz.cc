@@ -358,6 +358,9 @@ void check(Bytes input) {
   Run(node, terms, seed).check(stream, expected);
   check_cells(stream);
   (void)decode_terms(stream);
+  Terms naming = terms;
+  naming.read_names = " get hget ";
+  must(count_named_reads(naming, stream) <= stream.size());
 }
 
 }  // namespace

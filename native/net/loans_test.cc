@@ -98,10 +98,20 @@ struct Client : Caller {
     for (size_t at = 0; at < server.seen.size(); at++) {
       const Seen& one = server.seen[at];
       if (one.kind != RecordKind::reads_returned || one.id != id) continue;
-      CHECK(server.seen.at(at + 1).kind == RecordKind::received);
+      CHECK(server.seen.at(at + (confirmed_term() == 0 ? 1 : 2)).kind == RecordKind::received);
       return static_cast<Reason>(one.number);
     }
     return Reason::none;
+  }
+
+  uint64_t confirmed_term() const {
+    for (size_t at = 0; at < server.seen.size(); at++) {
+      const Seen& one = server.seen[at];
+      if (one.kind != RecordKind::reads_confirmed || one.id != id) continue;
+      CHECK(server.seen.at(at + 1).kind == RecordKind::received);
+      return one.number;
+    }
+    return 0;
   }
 
   const string& listen() {
@@ -252,6 +262,64 @@ TEST("reads that wait return when they are late, revoked, followed by a write or
   revoked.tell_and_wait(get());
   server.wake(server.core.revoke());
   revoked.expect_returned(get(), Reason::revoked);
+}
+
+const string kTtl = "*2\r\n$3\r\nTtL\r\n$1\r\nk\r\n";
+const Bytes kNamingTerms = terms_of(Wire::resp2, 600'000, " type ttl ");
+
+TEST("what a ticket covers and the reader cannot answer returns confirmed, with its term") {
+  for (const string& rest : {kTtl + get() + kTtl, get("expiring")}) {
+    Server server;
+    server.core.horizon = 2000;
+    server.core.shared.term = 7;
+    server.core.publish(false);
+    Client client(server, terms_of(Wire::resp2, 600'000, " get ttl "));
+    client.tell(get() + rest);
+    server.until([&] { return server.asked() > 0; });
+    CHECK_EQUAL(server.bytes_of_size(client.id), 0);
+    server.core.ticket = static_cast<double>(server.asked());
+    server.wake(server.core.publish(false));
+    client.expect(kValue);
+    server.until([&] { return server.bytes_of(client.id) == bytes_in(rest); });
+    CHECK_EQUAL(client.confirmed_term(), 7);
+  }
+}
+
+TEST("named reads return unconfirmed with any other byte, a FIN, a revocation or a permit") {
+  Server server;
+  server.core.shared.term = 7;
+  server.core.publish(false);
+  const auto expect_unconfirmed = [&](const string& first, const string& later, auto act) {
+    Client client(server, kNamingTerms);
+    client.tell_and_wait(first);
+    if (!later.empty()) client.tell(later);
+    act(client);
+    server.until([&] { return server.bytes_of(client.id) == bytes_in(first + later); });
+    CHECK_EQUAL(client.confirmed_term(), 0);
+  };
+  for (const string& other : {kPing, string("*2\r\n$3\r\nttl"), "*1\r\n" + bulk("type ttl")}) {
+    expect_unconfirmed(kTtl + other, "", [](Client&) {});
+  }
+  expect_unconfirmed(kTtl, kTtl, [](Client&) {});
+  expect_unconfirmed(kTtl, "", [](Client& client) { client.half_close(); });
+  expect_unconfirmed(kTtl, "", [&](Client&) { server.wake(server.core.revoke()); });
+  server.core.publish(true);
+  expect_unconfirmed(kTtl, "", [](Client&) {});
+}
+
+TEST("a ticket does not confirm the reads that have arrived after it was asked for") {
+  Server server;
+  server.core.horizon = 2000;
+  server.core.shared.term = 7;
+  server.core.publish(false);
+  Client client(server, kNamingTerms);
+  client.tell_and_wait(get("expiring"));
+  client.tell(get());
+  server.until([&] { return server.asked() == 2; });
+  server.core.ticket = 1;
+  server.wake(server.core.publish(false));
+  client.expect_returned(get("expiring") + get(), Reason::expiring);
+  CHECK_EQUAL(client.confirmed_term(), 0);
 }
 
 TEST("held bytes come before the end of the input") {

@@ -78,6 +78,9 @@ bool Poller::serve(Connection& connection, reader::Bytes fresh) {
     batch_.add(RecordKind::reads_returned, connection.id, static_cast<uint64_t>(outcome.reason),
                static_cast<uint64_t>(outcome.waited_ms));
   }
+  if (const auto& confirmation = outcome.confirmation) {
+    batch_.add(RecordKind::reads_confirmed, connection.id, confirmation->term, confirmation->stamp);
+  }
   if (outcome.is_over) {
     give_back(connection, outcome.rest);
   } else if (!connection.loan->waits.empty()) {

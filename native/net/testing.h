@@ -65,9 +65,12 @@ inline Bytes client_frame(size_t payload, uint8_t fill = 7) {
 }
 
 // For a loan that may read every key (reader/request.h).
-inline Bytes terms_of(reader::Wire wire, uint32_t wait_ms = 600'000) {
+inline Bytes terms_of(reader::Wire wire, uint32_t wait_ms = 600'000,
+                      const std::string& read_names = "") {
   Bytes terms = {
-      static_cast<uint8_t>(wire), 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 1, 0xff, 0, 0, 0, 0};
+      static_cast<uint8_t>(wire), 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0, 0, 1, 0xff, 0, 0, 0, 0};
+  terms[11] = static_cast<uint8_t>(read_names.size());
+  terms.insert(terms.begin() + 13, read_names.begin(), read_names.end());
   std::memcpy(&terms[5], &wait_ms, sizeof wait_ms);
   return terms;
 }

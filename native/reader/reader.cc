@@ -56,13 +56,18 @@ Outcome Reader::serve(Loan& loan, std::vector<uint8_t>& held, Bytes fresh, bool 
   Progress progress = {is_in_place ? fresh : Bytes(held), 0, std::nullopt};
   const Access access = run(loan, progress, is_clogged);
   if (progress.waits > 0) drop_front(loan.waits, progress.waits);
+  // A ticket confirms no byte behind its wait.
+  const bool is_covered = access == Access::ticket && progress.end && !loan.waits.empty() &&
+                          loan.waits.front().number == confirmation_.number &&
+                          loan.waits.front().bytes == progress.rest.size();
   if (!progress.end && !progress.rest.empty()) wait(loan, progress, access);
   const size_t size = progress.rest.size();
   if (!is_in_place) drop_front(held, held.size() - size);
   if (progress.end) {
     const double waited_ms = loan.waits.empty() ? 0 : *woke_ms_ - loan.waits.front().arrived_ms;
     forget(loan);
-    return {true, *progress.end, waited_ms, is_in_place ? progress.rest : Bytes()};
+    return {true, *progress.end, waited_ms, is_in_place ? progress.rest : Bytes(),
+            is_covered ? std::optional(confirmation_) : std::nullopt};
   }
   if (is_in_place && size > 0) held.assign(progress.rest.begin(), progress.rest.end());
   held_bytes_ += size - std::exchange(loan.held_bytes, size);
@@ -100,6 +105,11 @@ Reader::Access Reader::run(Loan& loan, Progress& progress, bool is_clogged) {
       if (is_clogged) progress.end = Reason::unread;
       if (is_clogged || !may_run(wait)) break;
       answer(loan, progress, access);
+    }
+    const bool is_new = wait == nullptr && !progress.end && !is_clogged;
+    if (is_new && next == Next::other && count_named_reads(loan.terms, progress.rest) > 0) {
+      if (!may_run(nullptr)) break;
+      shared_.leave(false);
     }
     if (!progress.end) progress.end = end_at(next);
     if (wait == nullptr && next == Next::incomplete) break;
@@ -142,14 +152,21 @@ void Reader::wait(Loan& loan, Progress& progress, Access access) {
   if (progress.end || access == Access::permit || access == Access::ticket) return;
   Bytes input = progress.rest;
   for (const Wait& earlier : loan.waits) input = input.subspan(earlier.bytes);
-  Wait added = {0, 0, 0, *woke_ms_, false};
+  Wait added = {0, 0, 0, *woke_ms_, false, false};
   Next next = Next::read;
   while (next == Next::read) {
     next = parse(loan.terms, input.subspan(added.bytes), &reads_);
     added.bytes += reads_.size;
     added.reads += reads_.count;
   }
-  progress.end = end_at(next);
+  // A stream of reads for the core would wait twice, because the round confirms only its start.
+  if (!input.empty() && !loan.waits.empty() && loan.waits.back().is_for_core) {
+    next = Next::other;
+  } else if (next == Next::other && loan.waits.empty()) {
+    const size_t reads = count_named_reads(loan.terms, input.subspan(added.bytes));
+    if (reads > 0) added = {input.size(), added.reads + reads, 0, *woke_ms_, false, true};
+  }
+  if (!added.is_for_core) progress.end = end_at(next);
   if (progress.end) return;
   added.number = last_number_ += added.reads;
   if (added.reads > 0) loan.waits.push_back(added);
@@ -180,10 +197,13 @@ Reader::Access Reader::enter(const Loan& loan, const Wait* wait) {
 }
 
 bool Reader::is_confirmed(const Wait& wait) {
-  if (static_cast<double>(wait.number) <= shared_.ticket) return true;
-  const auto stamp = confirmer_.stamp_for(wait.number, shared_.applied_index);
-  if (stamp) horizon_ = std::max(horizon_, *stamp);
-  return stamp.has_value();
+  const bool has_ticket = static_cast<double>(wait.number) <= shared_.ticket;
+  const std::optional<double> stamp =
+      has_ticket ? 0.0 : confirmer_.stamp_for(wait.number, shared_.applied_index);
+  if (!stamp) return false;
+  horizon_ = std::max(horizon_, *stamp);
+  confirmation_ = {wait.number, static_cast<uint64_t>(shared_.term), static_cast<uint64_t>(*stamp)};
+  return true;
 }
 
 }  // namespace apex::reader

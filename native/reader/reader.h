@@ -3,6 +3,7 @@
 //
 //   input ──parse──► batch ──gate open, and a permit or a ticket──► replies, counts
 //             │        └──otherwise──► waits, with a number
+//             ├──only reads for the core──► waits too, and then the loan is over
 //             └──anything else──► the loan is over
 //
 // 1. The reader is inside the gate for one batch at a time, only to look up and copy.
@@ -32,6 +33,8 @@ struct Wait {
   uint64_t number;
   double arrived_ms;
   bool has_asked;
+  // Whether it ends with reads that only the core can run. No other wait follows it then.
+  bool is_for_core;
 };
 
 // The state of a lent connection. Each connection has one, which all of its loans reuse.
@@ -46,6 +49,11 @@ struct Loan {
   CountsRow counts;
 };
 
+// Why the wait with this number may run. The stamp is that of its round, or 0 under a ticket.
+struct Confirmation {
+  uint64_t number, term, stamp;
+};
+
 struct Outcome {
   // Whether the loan has ended. The core then gets the held bytes, followed by `rest`. At least one
   // of the two is empty.
@@ -54,6 +62,8 @@ struct Outcome {
   double waited_ms = 0;
   // The unanswered tail of the fresh bytes.
   Bytes rest;
+  // It is set if it covers all that the core gets.
+  std::optional<Confirmation> confirmation = std::nullopt;
 };
 
 class Reader final {
@@ -105,6 +115,8 @@ class Reader final {
   Confirmer confirmer_;
   // The horizon of the last `enter`. Keys that expire before it are left to the core.
   double horizon_ = 0;
+  // That of the last wait that `enter` has admitted without a permit.
+  Confirmation confirmation_ = {};
   Reads reads_;
   Replies replies_;
   std::optional<double> woke_ms_;

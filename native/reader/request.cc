@@ -1,5 +1,7 @@
 #include "reader/request.h"
 
+#include <string.h>
+
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -11,13 +13,14 @@ namespace apex::reader {
 
 namespace {
 
-constexpr size_t kTermsBytes = 11;
+constexpr size_t kTermsBytes = 13;
 constexpr size_t kGrantBytes = 6;
 constexpr size_t kFrameHeadBytes = 16;
 // A GET frame starts with these bytes: the magic and the command.
 constexpr std::string_view kGetFrame = "\xa9\xec\xbd\x10\x01";
 constexpr int kDatabaseShift = 4;
 constexpr int kDigitsMax = 7;
+constexpr size_t kNameBytesMax = 30;
 
 struct Syntax {
   std::string_view name;
@@ -57,31 +60,41 @@ bool is_granted(const Terms& terms, uint8_t database, Bytes key) {
   return false;
 }
 
-// Parses one request. A step that returns false has set `stop_`.
-class Parser final {
- public:
-  Parser(const Terms& terms, Bytes input, Reads& reads)
-      : terms_(terms),
-        reads_(reads),
-        start_(input.data() + reads.size),
-        end_(input.data() + input.size()),
-        at_(start_) {}
-
-  // Adds the read to the batch, or returns false and leaves the reason in `stop_`.
-  bool add() {
-    Read& read = reads_.rows[reads_.count];
-    if (!(terms_.wire == Wire::frames ? frame(read) : words(read))) return false;
-    read.bytes = static_cast<uint32_t>(at_ - start_);
-    reads_.count++;
-    reads_.keys += read.keys;
-    reads_.fields += read.fields;
-    reads_.size += read.bytes;
-    return true;
+bool is_read_name(const Terms& terms, Bytes name) {
+  if (name.size() > kNameBytesMax) return false;
+  char spaced[kNameBytesMax + 2];
+  size_t size = 0;
+  spaced[size++] = ' ';
+  for (const uint8_t byte : name) {
+    if (byte == ' ') return false;
+    spaced[size++] = static_cast<char>(byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte);
   }
+  spaced[size++] = ' ';
+  return memmem(terms.read_names.data(), terms.read_names.size(), spaced, size) != nullptr;
+}
+
+// Takes the lines of RESP from some input. A step that returns false has set `stop_`.
+class Scanner {
+ public:
+  explicit Scanner(Bytes input) : end_(input.data() + input.size()), at_(input.data()) {}
 
   Next stop() const { return stop_; }
+  bool is_at_end() const { return at_ == end_; }
 
- private:
+  // Skips a whole request, and gives its first word.
+  bool skip_request(Bytes* name) {
+    uint32_t count = 0;
+    if (!expect("*") || !number(&count)) return false;
+    for (uint32_t n = 0, bytes = 0; n < count; n++) {
+      if (!expect("$") || !number(&bytes) || !has(bytes)) return false;
+      if (n == 0) *name = {at_, bytes};
+      at_ += bytes;
+      if (!expect("\r\n")) return false;
+    }
+    return count > 0 || fail(Next::other);
+  }
+
+ protected:
   bool fail(Next next) {
     stop_ = next;
     return false;
@@ -109,6 +122,30 @@ class Parser final {
     return has(1) && (at_ > first || fail(Next::other)) && expect("\r\n");
   }
 
+  const uint8_t* const end_;
+  const uint8_t* at_;
+  Next stop_ = Next::other;
+};
+
+// Parses one request.
+class Parser final : public Scanner {
+ public:
+  Parser(const Terms& terms, Bytes input, Reads& reads)
+      : Scanner(input.subspan(reads.size)), terms_(terms), reads_(reads), start_(at_) {}
+
+  // Adds the read to the batch, or returns false and leaves the reason in `stop_`.
+  bool add() {
+    Read& read = reads_.rows[reads_.count];
+    if (!(terms_.wire == Wire::frames ? frame(read) : words(read))) return false;
+    read.bytes = static_cast<uint32_t>(at_ - start_);
+    reads_.count++;
+    reads_.keys += read.keys;
+    reads_.fields += read.fields;
+    reads_.size += read.bytes;
+    return true;
+  }
+
+ private:
   bool has_word(size_t bytes) {
     if (static_cast<size_t>(at_ - start_) + bytes > kRequestBytesMax) return fail(Next::large);
     return has(bytes);
@@ -186,9 +223,6 @@ class Parser final {
   const Terms& terms_;
   Reads& reads_;
   const uint8_t* const start_;
-  const uint8_t* const end_;
-  const uint8_t* at_;
-  Next stop_ = Next::other;
 };
 
 }  // namespace
@@ -199,7 +233,11 @@ Terms decode_terms(Bytes bytes) {
   const auto node = static_cast<uint16_t>(bytes[3] | bytes[4] << 8);
   Terms terms = {static_cast<Wire>(bytes[0]), bytes[1], bytes[2], node, u32le(&bytes[5]), {}};
   terms.commands = static_cast<uint16_t>(bytes[9] | bytes[10] << 8);
-  for (Bytes rest = bytes.subspan(kTermsBytes); !rest.empty();) {
+  const auto names_bytes = static_cast<size_t>(bytes[11] | bytes[12] << 8);
+  if (names_bytes > bytes.size() - kTermsBytes) return {};
+  const Bytes names = bytes.subspan(kTermsBytes, names_bytes);
+  terms.read_names.assign(names.begin(), names.end());
+  for (Bytes rest = bytes.subspan(kTermsBytes + names_bytes); !rest.empty();) {
     if (rest.size() < kGrantBytes || u32le(&rest[2]) > rest.size() - kGrantBytes) return {};
     const Bytes name = rest.subspan(kGrantBytes, u32le(&rest[2]));
     terms.grants.push_back({std::string(name.begin(), name.end()), rest[0] != 0, rest[1]});
@@ -218,6 +256,20 @@ Next parse(const Terms& terms, Bytes input, Reads* reads) {
     if (!parser.add()) return parser.stop();
   }
   return Next::incomplete;
+}
+
+size_t count_named_reads(const Terms& terms, Bytes input) {
+  if (terms.read_names.empty()) return 0;
+  size_t count = 0;
+  Bytes known;
+  for (Scanner scanner(input); !scanner.is_at_end(); count++) {
+    Bytes name;
+    if (!scanner.skip_request(&name)) return 0;
+    const bool is_repeated = count > 0 && std::ranges::equal(name, known);
+    if (!is_repeated && !is_read_name(terms, name)) return 0;
+    known = name;
+  }
+  return count;
 }
 
 }  // namespace apex::reader

@@ -65,11 +65,13 @@ struct Terms {
   std::vector<Grant> grants;
   // A bit for each `Command` that the reader may answer.
   uint16_t commands = (1 << kCommands) - 1;
+  // The commands that wait for a confirmation although the core runs them, each between spaces.
+  std::string read_names = {};
 };
 
 // The terms are little-endian: u8 wire · u8 database · u8 flags · u16 node · u32 wait · u16
-// commands, and for each grant u8 is prefix · u8 database · u32 bytes · name. Invalid bytes give
-// terms that grant nothing.
+// commands · u16 bytes · read names, and for each grant u8 is prefix · u8 database · u32 bytes ·
+// name. Invalid bytes give terms that grant nothing.
 Terms decode_terms(Bytes bytes);
 
 struct Read {
@@ -112,5 +114,8 @@ enum class Next : uint8_t {
 
 // Fills `reads` with the batch at the start of `input`. The batch may be empty.
 Next parse(const Terms& terms, Bytes input, Reads* reads);
+
+// Returns the number of requests in `input` if all are whole and have read names, and otherwise 0.
+size_t count_named_reads(const Terms& terms, Bytes input);
 
 }  // namespace apex::reader

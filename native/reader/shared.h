@@ -73,6 +73,7 @@ struct Shared {
   double ticket = 0;
   double horizon = 0;
   double applied_index = 0;
+  double term = 0;
   Table tables[kDatabases] = {};
   FoundKeys found;
   SharedMandate mandate;

@@ -16,6 +16,7 @@ import { type Edit, type Mutant, newMutant } from './mutant.ts';
 const MANDATE = 'src/node/direct/mandate.ts';
 const MANDATE_STATE = 'src/node/direct/mandate-state.ts';
 const STEP = 'src/node/direct/step.ts';
+const CONFIRMED = 'src/node/reads/confirmed-reads.ts';
 const ROUNDS = 'sim/world/reader-rounds.ts';
 
 const mutant = (id: string, note: string, ...edits: Edit[]): Mutant =>
@@ -150,5 +151,15 @@ export const MANDATE_MUTANTS: readonly Mutant[] = [
     file: 'src/node/forwarding/follower.ts',
     find: '    node.readerGuard.noteUncertainForward(node.feeds.round);\n    if',
     replace: '    if',
+  }),
+  mutant('MANDATE23', 'a confirmation serves a later read of its connection', {
+    file: CONFIRMED,
+    find: ' || slot >= confirmation.end',
+    replace: '',
+  }),
+  mutant('MANDATE24', 'a confirmation outlives its term', {
+    file: CONFIRMED,
+    find: 'confirmation.term !== group.raft.currentTerm || ',
+    replace: '',
   }),
 ];

@@ -65,8 +65,8 @@ const rows = [
     id: 'FREAD3',
     note: 'a follower judges expiry by log time alone',
     file: FOLLOWER,
-    find: 'sentAt: stamp }',
-    replace: 'sentAt: 0 }',
+    find: 'term: 0, sentAt }',
+    replace: 'term: 0, sentAt: 0 }',
   },
   {
     id: 'FREAD4',

@@ -128,7 +128,9 @@ class Owner implements Conversation {
     if (this.#open !== null) return null;
     const isWrite = this.#readsDue-- <= 0 && this.#stream.permille(WRITE_PERMILLE);
     this.#open = isWrite ? 'write' : 'read';
-    return pipeline(isWrite ? `SET ${this.#key} ${++this.#written}` : `GET ${this.#key}`);
+    if (isWrite) return pipeline(`SET ${this.#key} ${++this.#written}`);
+    // The reader cannot answer GETRANGE, whose reply for a missing key is empty, and so counts as 0.
+    return pipeline(this.#stream.pick([`GET ${this.#key}`, `GETRANGE ${this.#key} 0 -1`]));
   }
 
   received(bytes: Uint8Array): void {

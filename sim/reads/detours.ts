@@ -34,7 +34,11 @@ export interface Dialect {
 export const pipeline = (...lines: string[]): Uint8Array =>
   encodeCommands(lines.map((line) => line.split(' ')));
 
-const READS = ['GET brief', 'GET plain', 'MGET m0 m29', 'EXISTS plain', 'HGETALL hash'];
+const READS = [
+  ...['GET brief', 'GET plain', 'MGET m0 m29', 'EXISTS plain', 'HGETALL hash'],
+  // Only the core runs these.
+  ...['PTTL brief', 'HLEN hash'],
+];
 
 export const drawRead = (stream: Stream): string => stream.pick(READS);
 
@@ -61,6 +65,8 @@ export const REDIS: Dialect = {
     () => [pipeline('SELECT 1'), pipeline('SET plain v'), pipeline('FLUSHDB', 'SELECT 0')],
     (stream) => [pipeline(`SET brief v PX ${stream.pick([20, 200, 700])}`)],
     (stream) => [pipeline('PING', stream.pick(['SET plain v', 'HSET hash f v', 'DEL plain hash']))],
+    (stream) => [pipeline(drawRead(stream), drawRead(stream), drawRead(stream))],
+    (stream) => [pipeline(drawRead(stream), 'SET plain v', drawRead(stream))],
     // With a small budget, this entry and this pipeline take several turns.
     (stream) => [pipeline(`MSET ${MANY_KEYS.join(` ${stream.below(10)} `)} v`)],
     () => [pipeline(...new Array<string>(40).fill('PING'))],

@@ -12,6 +12,7 @@ import {
   depose,
   lag,
   pause,
+  reelect,
   repeatOldAnswers,
   restart,
   stepClocks,
@@ -35,6 +36,7 @@ type Episode = (stage: Stage) => void;
 const EPISODES: Readonly<Record<ReadFault, Episode>> = {
   restore,
   depose,
+  reelect,
   pause,
   lag,
   timeout: timeOut,

@@ -3,6 +3,7 @@
 /** These may happen at any time, and again. */
 export const REPEATED_FAULTS = [
   'depose',
+  'reelect',
   'pause',
   'lag',
   'timeout',

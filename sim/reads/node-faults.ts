@@ -1,9 +1,13 @@
 /** The episodes in which a node, a disk, a link or a clock fails. */
 import type { NodeId } from '../../src/base/units.ts';
+import { newPeerFrameView } from '../../src/core/protocol/peer-frame.ts';
 import { CONFIRM_TYPE, decodeConfirmFrame } from '../../src/node/direct/frames.ts';
+import { messagesIn } from '../check/online/frames.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import { visit } from './borrowers.ts';
 import { type Stage, setNarrowUser } from './stage.ts';
+
+const view = newPeerFrameView();
 
 /** The others elect a new leader and write, while the reader of the old one may go on. */
 export function depose({ scenario, stream, leader }: Stage): void {
@@ -19,6 +23,33 @@ export function depose({ scenario, stream, leader }: Stage): void {
   scenario.pass(stream.between(20, 150));
   scenario.heal();
   for (const node of minority) scenario.resume(node);
+}
+
+/**
+ * The reader confirms reads while the leader's core is stalled. The core wakes in a later term that has
+ * no leader, so they wait until it has won the next one.
+ */
+export function reelect({ scenario, stream, leader }: Stage): void {
+  const others = scenario.others(leader);
+  if (others.length === 0) return;
+  const termOf = (node: NodeId) => scenario.replica(node)?.raft.currentTerm ?? 0;
+  const term = termOf(leader);
+  const lost = ['vote-reply'];
+  const loss = scenario.world.net.drop(
+    ({ target, bytes }) =>
+      target !== leader &&
+      [...messagesIn(view, bytes)].some(({ message }) => lost.includes(message.type)),
+  );
+  visit(scenario, stream, leader, 100);
+  scenario.pass(50);
+  scenario.stall(leader);
+  const limit = { ms: scenario.timeouts(3), stepUs: 5_000 };
+  scenario.wait(() => others.some((node) => termOf(node) > term), limit);
+  lost.push('pre-vote-reply');
+  scenario.pass(5);
+  scenario.resume(leader);
+  scenario.wait(() => termOf(leader) > term && scenario.leader() !== null, limit);
+  scenario.world.net.release(loss);
 }
 
 export function pause({ scenario, stream, victim }: Stage): void {

@@ -273,6 +273,7 @@ export class Cluster {
         this.#directReads.stepped(id, out);
         if (event.kind === 'propose') this.#online.stepped(this.#nodes.get(id)!.state, raft, event);
       },
+      skippedRound: (rows, index) => this.#directReads.skippedRound(id, rows, index),
       applied: (group, entry, lane, first) => {
         noteResults(lane, first);
         if (this.#allowsDataLoss || this.corrupted.has(id)) return;

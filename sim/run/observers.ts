@@ -14,6 +14,10 @@ export const bothOf = (first: StepObserver, second: StepObserver): StepObserver 
     first.overtook?.(raft, heartbeat);
     second.overtook?.(raft, heartbeat);
   },
+  skippedRound: (rows, index) => {
+    first.skippedRound?.(rows, index);
+    second.skippedRound?.(rows, index);
+  },
   applied: (...results) => {
     first.applied?.(...results);
     second.applied?.(...results);

@@ -64,7 +64,8 @@ const ARITY: Readonly<Record<ReadCommand, number>> = {
   smembers: 2,
 };
 
-function parseWords(input: Uint8Array, { database, commands }: Terms): ReadRequest | null {
+/** The words and the size of the whole RESP request at the start of `input`, or null. */
+function splitRequest(input: Uint8Array) {
   let at = 0;
   const takeLength = (marker: string): number => {
     const line = LENGTH_LINE.exec(latin1(input.subarray(at, at + LENGTH_LINE_BYTES_MAX)));
@@ -79,7 +80,24 @@ function parseWords(input: Uint8Array, { database, commands }: Terms): ReadReque
     words.push(input.subarray(at, at + length));
     at += length + 2;
   }
-  const name = words.length === 0 ? '' : latin1(words[0]!).toLowerCase();
+  return words.length === 0 ? null : { name: latin1(words[0]!).toLowerCase(), words, at };
+}
+
+/** The number of requests in `input` if all are whole and have read names, and otherwise 0. */
+export function countNamedReads(input: Uint8Array, { readNames }: Terms): number {
+  let count = 0;
+  for (let at = 0; at < input.length && readNames !== ''; count++) {
+    const request = splitRequest(input.subarray(at));
+    if (request === null || !readNames.includes(` ${request.name} `)) return 0;
+    at += request.at;
+  }
+  return count;
+}
+
+function parseWords(input: Uint8Array, { database, commands }: Terms): ReadRequest | null {
+  const request = splitRequest(input);
+  if (request === null) return null;
+  const { name, words, at } = request;
   const command = commands.find((it) => it === name);
   if (command === undefined) return null;
   const arity = ARITY[command];

@@ -11,6 +11,7 @@ const NODE = nodeId(1);
 const GET = '*2\r\n$3\r\nGET\r\n$2\r\nk1\r\n';
 const MISSING = '$-1\r\n';
 const TERMS: Terms = {
+  readNames: '',
   protocol: 'resp2',
   database: 0,
   flags: 0,
@@ -66,6 +67,7 @@ function start() {
       ...times,
       ticket: 0,
       appliedIndex: 0,
+      term: 1,
       isLeader: true,
       tables: [],
       ...changes,

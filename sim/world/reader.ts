@@ -36,7 +36,7 @@ import type { Clock } from './clock.ts';
 import { findInMap } from './key-lookup.ts';
 import { objectionTo } from './reader-cells.ts';
 import { countsOf } from './reader-counts.ts';
-import { parseRead, type ReadRequest, replyTo } from './reader-requests.ts';
+import { countNamedReads, parseRead, type ReadRequest, replyTo } from './reader-requests.ts';
 import { type ReadIndex, type RoundNote, SimulatedRounds, stands } from './reader-rounds.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Delay, Stream } from './streams.ts';
@@ -66,6 +66,15 @@ export interface DirectRead {
   readonly micros: number;
 }
 
+/** Input that returns to the core confirmed. */
+export interface ConfirmedInput {
+  readonly connection: ConnectionId;
+  readonly term: number;
+  readonly requests: number;
+  /** The index that a round of the readers confirmed for it, or null if it has a ticket. */
+  readonly confirmedIndex: number | null;
+}
+
 /** For checkers. Its methods may throw. */
 export interface ReaderObserver {
   opened(permit: Permit): void;
@@ -75,8 +84,8 @@ export interface ReaderObserver {
   lent(connection: ConnectionId, terms: Terms | null): void;
   /** The core has given a mandate, or has extended it. */
   mandated(mandate: Mandate): void;
-  /** A read has arrived. The result is called if the reader answers it. */
-  arrived(): (read: DirectRead) => void;
+  /** A read has arrived. The result is called if the reader answers it, or returns it confirmed. */
+  arrived(): (read: DirectRead | ConfirmedInput) => void;
   returned(reason: ReturnReason): void;
   noted(note: RoundNote): void;
 }
@@ -97,9 +106,12 @@ export interface ReaderOptions {
 }
 
 interface WaitingRead {
-  readonly request: ReadRequest;
+  /** Null: it stands for `count` requests that only the core can run. */
+  readonly request: ReadRequest | null;
+  readonly count: number;
+  readonly bytes: number;
   readonly sinceUs: number;
-  readonly answered: ((read: DirectRead) => void) | null;
+  readonly answered: ((read: DirectRead | ConfirmedInput) => void) | null;
   /** 0: no ticket was asked for it. */
   number: number;
 }
@@ -297,9 +309,15 @@ export class SimulatedReader implements ReaderPort {
     const { connection, reads } = loan;
     const hasOtherInput = this.#parse(loan);
     while (reads.length > 0 && this.#mayRun(reads[0]!)) {
-      const reason = net.unsentBytes(connection) > 0 ? 'unread' : this.#answer(loan, isMidTurn);
-      if (reason === null) continue;
-      this.#end(loan, reason);
+      const { request } = reads[0]!;
+      let reason: ReturnReason | null = null;
+      if (request !== null) {
+        reason =
+          net.unsentBytes(connection) > 0 ? 'unread' : this.#answer(loan, request, isMidTurn);
+        if (reason === null) continue;
+      }
+      // No confirmation covers a read that has arrived after its round began.
+      this.#end(loan, reason, !hasOtherInput && this.#isConfirmed(reads.at(-1)!));
       return;
     }
     if (reads.length > 0 && clock.monotonicMs() >= lateAt(loan)) this.#end(loan, 'late');
@@ -311,20 +329,27 @@ export class SimulatedReader implements ReaderPort {
   /** Finds the new reads in the input. Returns whether anything else follows them. */
   #parse({ input, reads, terms }: Loan): boolean {
     const { clock, observer } = this.#options;
-    let at = reads.reduce((sum, { request }) => sum + request.bytes, 0);
+    let at = reads.reduce((sum, { bytes }) => sum + bytes, 0);
     while (at < input.length) {
-      const request = parseRead(input.subarray(at), terms);
-      if (request === null) return true;
+      const rest = input.subarray(at);
+      const request = parseRead(rest, terms);
+      const count = request === null ? countNamedReads(rest, terms) : 1;
+      if (count === 0) return true;
+      const bytes = request?.bytes ?? rest.length;
       const answered = observer?.arrived() ?? null;
-      reads.push({ request, sinceUs: clock.monotonicUs(), answered, number: 0 });
-      at += request.bytes;
+      reads.push({ request, count, bytes, sinceUs: clock.monotonicUs(), answered, number: 0 });
+      at += bytes;
     }
     return false;
   }
 
-  #mayRun({ number }: WaitingRead): boolean {
+  #mayRun(read: WaitingRead): boolean {
+    return this.#isConfirmed(read) || this.hasPermit();
+  }
+
+  #isConfirmed({ number }: WaitingRead): boolean {
     if (this.#confirmed(number) !== null) return true;
-    return this.hasPermit() || (number > 0 && number <= (this.#permit?.ticket ?? 0));
+    return number > 0 && number <= (this.#permit?.ticket ?? 0);
   }
 
   /** Null: no round of the readers lets the read run. */
@@ -337,16 +362,16 @@ export class SimulatedReader implements ReaderPort {
   #numberReads(): number {
     const before = this.#lastNumber;
     for (const { reads } of this.#busy) {
-      for (const read of reads) read.number ||= ++this.#lastNumber;
+      for (const read of reads) read.number ||= this.#lastNumber += read.count;
     }
     return this.#lastNumber - before;
   }
 
   /** Answers the loan's first read, or says why the core must. */
-  #answer(loan: Loan, isMidTurn: boolean): ReturnReason | null {
+  #answer(loan: Loan, request: ReadRequest, isMidTurn: boolean): ReturnReason | null {
     const { net, clock } = this.#options;
     const { connection, consumedBytes, terms, reads } = loan;
-    const { request, sinceUs, answered } = reads[0]!;
+    const { sinceUs, answered } = reads[0]!;
     const { tables, isLeader } = this.#permit!;
     const confirmed = this.#confirmed(reads[0]!.number);
     const horizon = Math.max(this.#permit!.horizon, confirmed?.stamp ?? 0);
@@ -384,7 +409,7 @@ export class SimulatedReader implements ReaderPort {
     return null;
   }
 
-  #end(loan: Loan, reason: ReturnReason | null): void {
+  #end(loan: Loan, reason: ReturnReason | null, isConfirmed = false): void {
     const { clock, deliver, observer } = this.#options;
     const { connection, input, reads } = loan;
     this.#loans.delete(connection);
@@ -394,7 +419,18 @@ export class SimulatedReader implements ReaderPort {
       observer?.returned(reason);
       deliver({ kind: 'reads-returned', connection, reason, waitedMs });
     }
+    if (isConfirmed) this.#confirm(loan);
     if (input.length > 0) this.#deliverBytes(connection, input);
+  }
+
+  #confirm({ connection, reads }: Loan): void {
+    const { term } = this.#permit!;
+    const { answered, number } = reads.at(-1)!;
+    const requests = reads.reduce((sum, { count }) => sum + count, 0);
+    const round = this.#confirmed(number);
+    answered?.({ connection, term, requests, confirmedIndex: round?.index ?? null });
+    const stamp = Math.ceil(round?.stamp ?? 0);
+    this.#options.deliver({ kind: 'reads-confirmed', connection, term, stamp });
   }
 
   #deliverBytes(connection: ConnectionId, bytes: Uint8Array): void {

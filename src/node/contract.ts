@@ -115,8 +115,17 @@ export interface StepObserver {
   stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void;
   /** After a step, the node has sent this further heartbeat on the express link. */
   overtook?(raft: RaftState, heartbeat: Append): void;
+  /** These reads will run without a round of the core, once `index` is applied. */
+  skippedRound?(rows: ObservedRows, index: number): void;
   /** The entry's results start at row `first` of the lane. */
   applied?(group: GroupId, entry: Uint8Array, lane: ResultLane, first: number): void;
+}
+
+/** For each of `count` requests, its connection and its slot. */
+export interface ObservedRows {
+  readonly count: number;
+  readonly requester: readonly { readonly id: number }[];
+  readonly slot: readonly number[];
 }
 
 /** Receives consecutive entries from the requested index on. None: the first could not be read. */

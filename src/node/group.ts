@@ -148,6 +148,8 @@ interface TurnBatch {
   readonly writes: WriteBatchBuilder;
   readonly reads: ReadBatchBuilder;
   readonly staleReads: ReadBatchBuilder;
+  /** The reads that need no round, because the reader has confirmed them. */
+  readonly confirmedReads: ReadBatchBuilder;
 }
 
 /** Proposed entries whose requesters wait for them. */

@@ -46,7 +46,7 @@ import { receiveReads } from './cache/shared-reads.ts';
 import { findGroup, requestHousekeeping } from './common.ts';
 import type { NodeEvent } from './contract.ts';
 import { tellCommit, wantMandate } from './direct/mandate.ts';
-import { noteWaitingReads } from './direct/tickets.ts';
+import { noteConfirmedReads, noteWaitingReads } from './direct/tickets.ts';
 import { receiveDirectory } from './directory/step.ts';
 import { receiveFeed } from './feeds/step.ts';
 import { receiveForward } from './forwarding/follower.ts';
@@ -90,7 +90,8 @@ export function takeInputs(node: NodeState): void {
 /** The inputs that request no housekeeping (rule 5). The code that takes a disk's or a peer's may request it later. */
 const ON_REQUEST_PATH: ReadonlySet<NodeEvent['kind']> = new Set([
   ...(['received', 'connected', 'half-closed', 'closed', 'drained', 'unacknowledged'] as const),
-  ...(['reads-waiting', 'reads-returned', 'commit-wanted', 'disk', 'peer-frame'] as const),
+  ...(['reads-waiting', 'reads-returned', 'reads-confirmed', 'commit-wanted'] as const),
+  ...(['disk', 'peer-frame'] as const),
 ]);
 
 function takeInput(node: NodeState, event: NodeEvent): void {
@@ -146,6 +147,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       break;
     case 'reads-returned':
       node.connections.loans.returned(event, node.now);
+      break;
+    case 'reads-confirmed':
+      noteConfirmedReads(node, event);
       break;
     case 'peer-frame':
       receiveFrame(node, event.bytes);

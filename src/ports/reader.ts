@@ -12,6 +12,10 @@
  *    reader asks other nodes' readers instead of its core (mandate.ts).
  * 5. Waiting reads return to the core when their loan ends, before any later byte of their connection.
  *    A loan ends when a read has waited for `Terms.waitMs`.
+ * 6. Input that consists of whole requests with `Terms.readNames` waits like a read, unless more input
+ *    follows. The loan ends when it could run.
+ * 7. If a ticket or a round lets all input of a loan run, what the reader does not answer of it returns
+ *    *confirmed*. The core then needs no round of its own.
  *
  * The reader may run on another thread, so also in the middle of a turn. Types only.
  */
@@ -40,6 +44,11 @@ export interface Terms {
   readonly nodeId: number;
   /** The reader treats any other command as input for the core. */
   readonly commands: readonly ReadCommand[];
+  /**
+   * The RESP commands that wait for a confirmation although the core runs them: lower-case names,
+   * each between spaces. It may be empty. No reply depends on it.
+   */
+  readonly readNames: string;
   /** All that the user may read. */
   readonly grants: readonly ReadGrant[];
   readonly waitMs: number;
@@ -55,6 +64,8 @@ export interface Permit {
   ticket: number;
   /** The tables hold all entries through this index, and their users are in effect. */
   appliedIndex: number;
+  /** The term of the open loans, and so of their tickets and rounds. */
+  term: number;
   /** A read of a key whose deadline is before this log time goes to the core. */
   horizon: number;
   /** Whether this node leads. If it does not, a frame with FLAG.REDIRECT goes to the core. */
@@ -118,6 +129,17 @@ export type ReaderEvent =
       readonly connection: ConnectionId;
       readonly reason: ReturnReason;
       readonly waitedMs: number;
+    }
+  /**
+   * The tables of this `Permit.term` had all that was committed when the bytes of the connection's next
+   * `received` event arrived. That says nothing about any later byte.
+   */
+  | {
+      readonly kind: 'reads-confirmed';
+      readonly connection: ConnectionId;
+      readonly term: number;
+      /** The stamp of the round that has confirmed them, or 0 if a ticket has. */
+      readonly stamp: number;
     };
 
 export type ReadCommand =

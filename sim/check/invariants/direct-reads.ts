@@ -14,6 +14,8 @@
  *    lasts at most 500 ms.
  * 6. program-order: a follower with an uncertain forwarded write lends nothing while its reader may
  *    ask.
+ * 7. linearizable: a read skips the core's round only if the reader has confirmed that very request, in
+ *    its node's current term. It then sees all that any node had applied when it arrived.
  *
  * It also runs loans.ts and read-grounds.ts.
  */
@@ -25,13 +27,14 @@ import { newPeerFrameView } from '../../../src/core/protocol/peer-frame.ts';
 import type { RaftOut } from '../../../src/core/raft/out.ts';
 import { nextStamp } from '../../../src/core/raft/time.ts';
 import { DATABASES } from '../../../src/core/types.ts';
+import type { ObservedRows } from '../../../src/node/contract.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { Mandate } from '../../../src/ports/mandate.ts';
 import type { ConnectionId } from '../../../src/ports/net.ts';
 import type { Permit, ReturnReason, Terms } from '../../../src/ports/reader.ts';
 import type { SimulatedProcess } from '../../world/process.ts';
-import type { DirectRead, ReaderObserver } from '../../world/reader.ts';
+import type { ConfirmedInput, DirectRead, ReaderObserver } from '../../world/reader.ts';
 import type { RoundNote } from '../../world/reader-rounds.ts';
 import { messagesIn, type SentMessage } from '../online/frames.ts';
 import { violate } from '../online/violate.ts';
@@ -91,6 +94,10 @@ export class DirectReadCheck {
     this.#readers.get(id)?.checkFrame(frame);
   }
 
+  skippedRound(id: NodeId, rows: ObservedRows, index: number): void {
+    this.#readers.get(id)!.checkSkippedRound(rows, index);
+  }
+
   /** A message leaves in the middle of a turn if its frame is full, which small values never cause. */
   stepped(id: NodeId, { sendNow }: RaftOut): void {
     const check = this.#readers.get(id);
@@ -105,6 +112,14 @@ interface Opening {
   readonly fingerprint: number;
 }
 
+/** The slots from `first` to before `end`, which must see the index `floor`. */
+interface ConfirmedSlots {
+  readonly first: number;
+  readonly end: number;
+  readonly term: number;
+  readonly floor: number;
+}
+
 const view = newPeerFrameView();
 
 class ReaderCheck implements ReaderObserver {
@@ -115,6 +130,8 @@ class ReaderCheck implements ReaderObserver {
   #open: Opening | null = null;
   /** By connection: the revision of the users at its last loan. */
   readonly #revisions = new Map<ConnectionId, number>();
+  /** By connection: the last input that has returned confirmed. */
+  readonly #confirmed = new Map<ConnectionId, ConfirmedSlots>();
 
   constructor(cluster: DirectReadCheck, process: SimulatedProcess, stateOf: () => NodeState) {
     this.#cluster = cluster;
@@ -267,12 +284,13 @@ class ReaderCheck implements ReaderObserver {
     violate('access', `${this.#name} keeps a loan although the users have changed`);
   }
 
-  arrived(): (read: DirectRead) => void {
+  arrived(): (read: DirectRead | ConfirmedInput) => void {
     const floor = this.#cluster.applied;
     const since = this.#cluster.leaderTurns.last;
     return (read) => {
       this.checkTables();
       checkIdle(this.#stateOf(), read.connection);
+      if ('requests' in read) return this.#noteConfirmed(read, floor);
       this.#checkUsers(read.connection);
       if (!this.#cluster.isOff) {
         this.#checkRead(read, floor);
@@ -283,14 +301,43 @@ class ReaderCheck implements ReaderObserver {
     };
   }
 
+  #noteConfirmed(input: ConfirmedInput, { index: floor }: Applied): void {
+    const { connection, term, requests, confirmedIndex } = input;
+    this.#checkIndex(confirmedIndex, floor);
+    const first = this.#stateOf().connections.find(connection)!.slots.tail;
+    this.#confirmed.set(connection, { first, end: first + requests, term, floor });
+  }
+
+  checkSkippedRound({ count, requester, slot }: ObservedRows, index: number): void {
+    const { currentTerm } = this.#group.raft;
+    for (let row = 0; row < count; row++) {
+      const confirmed = this.#confirmed.get(requester[row]!.id);
+      if (confirmed === undefined || slot[row]! < confirmed.first || slot[row]! >= confirmed.end) {
+        this.#violate('skips the round of a read that its reader has not confirmed');
+      }
+      if (confirmed.term !== currentTerm) {
+        this.#violate(`uses a confirmation of term ${confirmed.term} in term ${currentTerm}`);
+      }
+      this.#checkFloor(index, confirmed.floor);
+    }
+    this.#cluster.probes.skippedRound(this.#group.raft);
+  }
+
+  /** A round's index must be enough by itself, also if the table happens to have more. */
+  #checkIndex(confirmedIndex: number | null, floor: number): void {
+    const { appliedIndex } = this.#group.store;
+    this.#checkFloor(Math.min(appliedIndex, confirmedIndex ?? appliedIndex), floor);
+  }
+
+  #checkFloor(index: number, floor: number): void {
+    if (index >= floor || this.#cluster.isOff) return;
+    this.#violate(`reads at index ${index}, and ${floor} was applied before`);
+  }
+
   #checkRead(read: DirectRead, floor: Applied): void {
     const { records, isTicketed, isMidTurn, confirmedIndex } = read;
     const { store, raft } = this.#group;
-    // A round's index must be enough by itself, also if the table happens to have more.
-    const index = Math.min(store.appliedIndex, confirmedIndex ?? store.appliedIndex);
-    if (index < floor.index) {
-      this.#violate(`reads at index ${index}, and ${floor.index} was applied before`);
-    }
+    this.#checkIndex(confirmedIndex, floor.index);
     const { clock } = this.#process.options;
     // In a turn, the leader may just have learned that the clocks have jumped.
     const leading = isTicketed || isMidTurn ? null : raft.leading;

@@ -18,7 +18,7 @@ describe('open requests', () => {
     const requested: { reads: { rows: Rows } }[] = [];
     const parked: { request: { requester: Requester; slot: number } }[] = [];
     const group = {
-      batch: { writes: none, reads: none, staleReads: none },
+      batch: { writes: none, reads: none, staleReads: none, confirmedReads: none },
       proposals: { waiting: [] },
       readRounds: { requested, safe: [], expiring: [], stale: [], retry: null },
     };

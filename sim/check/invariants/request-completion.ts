@@ -95,10 +95,10 @@ function countHeld(routes: readonly Route[]): number {
 }
 
 function rowsOf({ batch, proposals, readRounds }: Group): Rows[] {
-  const { writes, reads, staleReads } = batch;
+  const { writes, reads, staleReads, confirmedReads } = batch;
   const { waiting } = proposals;
   const { requested, safe, expiring, stale, retry } = readRounds;
-  const rows = [writes.rows, reads.rows, staleReads.rows];
+  const rows = [writes.rows, reads.rows, staleReads.rows, confirmedReads.rows];
   for (const entry of waiting) {
     rows.push(entry.writes);
     if (entry.reads !== null) rows.push(entry.reads.rows);

@@ -163,6 +163,8 @@ const CLUSTER = {
   'direct-read-follower-ticket': 'The reader of a follower answered under a ticket.',
   'direct-read-leader-round': 'The reader of a leader answered after a round of the readers.',
   'direct-read-follower-round': 'The reader of a follower answered after a round of the readers.',
+  'confirmed-read-leader': 'The core of a leader ran a read that its reader had confirmed.',
+  'confirmed-read-follower': 'The core of a follower ran a read that its reader had confirmed.',
   'reader-round-failed': 'A round of the readers failed, and its reads asked for a ticket.',
   'reader-round-relayed': 'The reader of a leader ran a round for a question of a follower.',
   'reader-old-answer': 'A reader ignored an answer to another round than its open one.',

@@ -34,6 +34,11 @@ export class DirectReadProbes {
     probes.sometimes('direct-read-deadline', hasDeadline);
   }
 
+  skippedRound({ leading }: RaftState): void {
+    this.#probes.sometimes('confirmed-read-leader', leading !== null);
+    this.#probes.sometimes('confirmed-read-follower', leading === null);
+  }
+
   noted(note: RoundNote): void {
     this.#probes.sometimes('reader-round-failed', note === 'failed');
     this.#probes.sometimes('reader-round-relayed', note === 'relayed');

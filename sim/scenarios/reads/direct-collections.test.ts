@@ -77,8 +77,8 @@ test('reads of a large hash seldom make two round trips, and GET stays direct be
   scenario.finish();
 });
 
-test('a client that reads only large hashes needs no permit, and later reads directly again', () => {
-  const { scenario, writer, node } = startLent('leader');
+test('under a lease, a client that reads only large hashes needs no permit, and later reads directly again', () => {
+  const { scenario, writer, node } = startLent('leader with a lease');
   writer.ask(...FILL, ['HSET', 'large', 'a', '1', 'b', 'x'.repeat(20_000)]);
   const { loans } = scenario.state(node).connections;
   const others = loans.borrowers;

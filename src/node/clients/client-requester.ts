@@ -4,12 +4,13 @@ import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { Connections } from './connection-table.ts';
-import type { Requester } from './requester.ts';
+import type { Confirmation, Requester } from './requester.ts';
 
 export class ClientRequester implements Requester {
   readonly kind = 'client';
   readonly id: ConnectionId;
   readonly origin = null;
+  confirmation: Confirmation | null = null;
   readonly #connections: Connections;
 
   constructor(connections: Connections, id: ConnectionId) {

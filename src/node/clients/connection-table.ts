@@ -254,7 +254,9 @@ export class Connections {
     this.#activity.counts.bytesIn += bytes.length;
     noteHeard(connection, now);
     connection.receipts?.heard();
+    const firstSlot = connection.requests;
     this.intake.receive(connection, bytes, now);
+    if (connection.borrower?.confirmation) this.loans.confirm(connection, firstSlot);
     if (isBacklogged(connection)) this.flow.pause(connection);
   }
 

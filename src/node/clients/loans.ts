@@ -1,7 +1,8 @@
 /**
  * Lends connections to the reader (ports/reader.ts), and counts what it has answered.
  *
- * 1. Only a connection that has sent one of the reader's commands is lent, so other loads pay nothing.
+ * 1. Only a connection that has sent one of the reader's commands, or whose read has needed a round of
+ *    the core, is lent. So other loads pay nothing.
  * 2. The connection must be *plain*: logged in, and in no mode that changes a read or its reply.
  *    The terms list the commands that its user may send.
  * 3. The connection must be *idle*: all its input is parsed and answered, and its entries are
@@ -9,16 +10,19 @@
  * 4. A read that returns to the core keeps the time of its arrival, and so its deadline.
  * 5. The reader sees that a collection is too large only after the read's round trip, and the core then
  *    makes another. So the next loans of that connection have only GET and MGET. If it has sent
- *    neither, it gets no loan meanwhile, and the node needs no permit for it.
+ *    neither, it gets no loan for them meanwhile, and the node needs no permit for it.
+ * 6. In a cluster without leases, the reader also confirms the reads that it cannot answer
+ *    (reads/confirmed-reads.ts). A confirmation covers the requests that are parsed with its input.
  */
 import type { Millis } from '../../base/units.ts';
 import type { Rights } from '../../core/access/rights.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { COUNTED, type Counts } from '../../core/protocol/resp/activity/counts.ts';
 import type { RespState } from '../../core/protocol/resp/state.ts';
-import { mayRun } from '../../core/protocol/resp/table.ts';
+import { mayRun, READ_NAMES } from '../../core/protocol/resp/table.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import type { ConnectionId } from '../../ports/net.ts';
 import type {
   LoanCounts,
   ReadCommand,
@@ -29,6 +33,7 @@ import type {
 } from '../../ports/reader.ts';
 import type { Connection } from './connection.ts';
 import type { Connections } from './connection-table.ts';
+import type { Confirmation } from './requester.ts';
 
 /**
  * Why one of the reader's commands took a turn. docs/concepts/reads.md explains the reasons that a
@@ -54,6 +59,7 @@ const FIRST = TURN_REASONS.indexOf('first');
 const MODE = TURN_REASONS.indexOf('mode');
 const BUSY = TURN_REASONS.indexOf('busy');
 const COLLECTION = TURN_REASONS.indexOf('collection');
+const EXPIRING = TURN_REASONS.indexOf('expiring');
 const NO_REASON = -1;
 
 /** Rule 5 holds for this many loans, which bounds the share of wasted round trips. */
@@ -91,6 +97,10 @@ export class Borrower {
   forbidden = 0;
   /** The number of further loans with only GET and MGET (rule 5). */
   narrowLoans = 0;
+  /** Whether the connection's loans have the names of all reads (rule 6). */
+  wantsRounds = false;
+  /** The confirmation of the connection's next input. */
+  confirmation: Confirmation | null = null;
   /** Whether the connection counts in `Loans.borrowers`. */
   mayBorrow = false;
   /** Why the connection's next read would take a turn, as an index into TURN_REASONS. */
@@ -118,6 +128,9 @@ export class Loans {
   borrowers = 0;
   /** A connection is lent only if it needs no entry after this one. With -1, no connection is lent. */
   appliedIndex = -1;
+  /** Whether rule 6 applies now. It does not before `roundsRestUntil`. */
+  needsRounds = false;
+  roundsRestUntil = 0;
   directReads = 0;
   /** The number of reads that took a turn, for each of TURN_REASONS. */
   readonly turnReads = new Float64Array(TURN_REASONS.length);
@@ -158,9 +171,38 @@ export class Loans {
     this.turnReads[reason]!++;
     borrower.sent |= bit;
     slots.since[at]! -= borrower.waitedMicros;
-    const mayBorrow = borrower.narrowLoans <= 1 || (borrower.sent & STRING_BITS) !== 0;
-    if (mayBorrow !== borrower.mayBorrow) this.borrowers += mayBorrow ? 1 : -1;
+    const { wantsRounds, narrowLoans, sent } = borrower;
+    const mayBorrow = wantsRounds || narrowLoans <= 1 || (sent & STRING_BITS) !== 0;
+    if (mayBorrow !== borrower.mayBorrow) this.#setMayBorrow(borrower, mayBorrow);
+  }
+
+  #setMayBorrow(borrower: Borrower, mayBorrow: boolean): void {
+    this.borrowers += Number(mayBorrow) - Number(borrower.mayBorrow);
     borrower.mayBorrow = mayBorrow;
+  }
+
+  /** Notes that a read of the connection has needed a round of the core. */
+  noteRound(id: ConnectionId): void {
+    const connection = this.#connections.find(id);
+    if (this.#options === null || !connection?.protocol.resp) return;
+    connection.borrower ??= new Borrower();
+    if (!connection.borrower.wantsRounds) this.#setWantsRounds(connection.borrower, true);
+  }
+
+  #setWantsRounds(borrower: Borrower, wantsRounds: boolean): void {
+    borrower.wantsRounds = wantsRounds;
+    borrower.terms = null;
+    this.#setMayBorrow(borrower, wantsRounds || borrower.sent !== 0);
+  }
+
+  /** Gives the confirmation to the requests that were just parsed, from `firstSlot` on. */
+  confirm({ borrower, requester, requests }: Connection, firstSlot: number): void {
+    const confirmation = borrower!.confirmation!;
+    confirmation.next = firstSlot;
+    confirmation.end = requests;
+    // A key is about to expire. The core's round also renews the leader's readings of the voters' clocks.
+    requester.confirmation = borrower!.reason === EXPIRING ? null : confirmation;
+    borrower!.confirmation = null;
   }
 
   forget(connection: Connection): void {
@@ -176,6 +218,7 @@ export class Loans {
     const canRead = isPlain(connection);
     borrower.reason = canRead ? BUSY : MODE;
     borrower.waitedMicros = 0;
+    if (borrower.wantsRounds && !this.needsRounds) this.#setWantsRounds(borrower, false);
     if (!borrower.mayBorrow && borrower.narrowLoans > 1) borrower.narrowLoans--;
     if (!canRead || !borrower.mayBorrow || !isIdle(connection, this.appliedIndex)) return;
     if (borrower.narrowLoans > 0 && --borrower.narrowLoans === 0) borrower.terms = null;
@@ -195,7 +238,8 @@ export class Loans {
     borrower.rights = rights;
     borrower.forbidden = ALL_BITS & ~bitsOf(allowedOf(ALL_READS, rights));
     const grants = rights.readable;
-    borrower.terms = { protocol, database, flags, nodeId, commands, grants, waitMs };
+    const readNames = borrower.wantsRounds ? READ_NAMES : '';
+    borrower.terms = { protocol, database, flags, nodeId, commands, readNames, grants, waitMs };
     return borrower.terms;
   }
 

@@ -4,6 +4,17 @@ import type { GroupId, LogIndex } from '../../base/units.ts';
 import type { BatchName } from '../../core/forward/origins.ts';
 import type { ResultLane } from '../../core/results.ts';
 
+/** What the reader has established for one input of a connection (ports/reader.ts). */
+export interface Confirmation {
+  readonly term: number;
+  /** The leader's log time at a moment after the input had arrived, and the most that it can have been. */
+  readonly stamp: number;
+  readonly horizon: number;
+  /** The input's slots from `next` to before `end` have not used the confirmation yet. */
+  next: number;
+  end: number;
+}
+
 /**
  * Where a request came from, and where its reply goes. `slot` is the request's number there.
  *
@@ -23,6 +34,8 @@ export interface Requester {
   readonly retries?: 'always' | 'with several groups';
   /** It sends for many clients, and the end of one of its requests ends no other (proposals/gathering.ts). */
   readonly isForMany?: true;
+  /** Only a connection's own requester has this field (reads/confirmed-reads.ts). */
+  confirmation?: Confirmation | null;
   /** Whether the request still waits for its reply. */
   isOpen(slot: number): boolean;
   /** Replies with the result in `row` of `lane`. */

@@ -57,6 +57,7 @@ export class DirectReads implements ReaderGuard {
     wallOffset: 0,
     ticket: 0,
     appliedIndex: 0,
+    term: 0,
     horizon: 0,
     isLeader: false,
     tables: new Array(DATABASES).fill(null),

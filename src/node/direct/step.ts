@@ -58,6 +58,7 @@ function publish(node: DirectView, group: Group): void {
   if (isInsideEntry(group.store)) return;
   renewPermit(node, group);
   direct.permit.isLeader = isLeading(group);
+  direct.permit.term = group.raft.currentTerm;
   if (!direct.isGateOpen) listTables(group.store, direct.permit);
   direct.isGateOpen = true;
   direct.port!.publish(direct.permit);
@@ -82,6 +83,7 @@ function followSource(node: DirectView): Group | null {
   direct.source = source;
   direct.usersRevision = logins.users.revision;
   loans.setRefusal(refusal);
+  loans.needsRounds = isOn && !usesLeases(group!) && node.now >= loans.roundsRestUntil;
   return isOn ? group : null;
 }
 

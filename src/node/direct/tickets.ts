@@ -12,6 +12,7 @@ import { askLeader, newRound } from '../feeds/barrier.ts';
 import { type Group, isLeading } from '../group.ts';
 import type { Asker } from '../group-state/feed.ts';
 import { resolveReadRounds } from '../reads/leader-reads.ts';
+import { HORIZON_MARGIN_MS } from './permit.ts';
 import type { DirectView } from './view.ts';
 
 /** How long a read waits in the reader. */
@@ -35,6 +36,18 @@ export function noteWaitingReads(
     last.number = number;
     last.reads += reads;
   }
+}
+
+/** Keeps the confirmation for the connection's next input. A revocation has forgotten its ticket's stamp. */
+export function noteConfirmedReads(
+  { connections, direct }: DirectView,
+  { connection, term, stamp: ofRound }: Extract<ReaderEvent, { kind: 'reads-confirmed' }>,
+): void {
+  const borrower = connections.find(connection)?.borrower;
+  const horizon = ofRound || direct.ticketStamp;
+  if (!borrower || horizon === 0) return;
+  const stamp = ofRound > 0 ? ofRound - HORIZON_MARGIN_MS : horizon;
+  borrower.confirmation = { term, stamp, horizon, next: 0, end: 0 };
 }
 
 const askerOf = ({ direct }: DirectView, group: Group): Asker =>

@@ -2,7 +2,7 @@
  * A follower answers linearizable reads from its own state (thesis §6.4, ADR 0041).
  *
  * 1. The reads of a turn begin a round of the barrier (feeds/barrier.ts), and run once this replica
- *    has applied its index.
+ *    has applied its index. Those that the reader has confirmed need no round (reads/confirmed-reads.ts).
  * 2. A connection never has open requests both here and in the stream, so its order is kept. A read
  *    behind a forwarded request is forwarded too. Before any other request is, the reads that wait
  *    here are *recalled*: they go into the stream, in their order.
@@ -22,6 +22,11 @@ import { askLeader, newRound } from '../feeds/barrier.ts';
 import { type Group, isTied } from '../group.ts';
 import { type RoutedRequest, requestsIn } from '../group-state/batch.ts';
 import type { FollowerReads, ForwardStream } from '../group-state/forward-stream.ts';
+import {
+  leaveRoundsToReader,
+  noteSkippedRound,
+  useConfirmation,
+} from '../reads/confirmed-reads.ts';
 import { levelOf, levelRefusal } from '../replication/feature-level.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import { type Route, servingReplica, termOf } from '../route.ts';
@@ -50,7 +55,13 @@ export function holdRead(
   const isHeld = isReading && mayHold(node, route, connection, request.bytes);
   // This replica may not have applied a raise of the level yet.
   if (isHeld && levelRefusal(node, route.replica!, request) === null) {
-    held.batched.add(request);
+    const { confirmation } = request.requester;
+    if (confirmation && useConfirmation(route.replica!, request)) {
+      const isFirst = held.confirmed.rows.count === 0;
+      held.confirmedStamp = Math.max(isFirst ? 0 : held.confirmedStamp, confirmation.stamp);
+      held.confirmedHorizon = Math.max(isFirst ? 0 : held.confirmedHorizon, confirmation.horizon);
+      held.confirmed.add(request);
+    } else held.batched.add(request);
     held.bytes += request.bytes;
     noteSlot(connection.heldBefore, route, request.slot);
     return true;
@@ -75,7 +86,7 @@ function mayHold(node: ExecuteView, route: Route, connection: Connection, bytes:
   if (held.batches.length >= config.followerReadsMax) return false;
   if (held.bytes + waitingBytes + bytes > config.waitingBytesMax) return false;
   // The turn's first read has checked the replica.
-  return held.batched.rows.count > 0 || isFit(route, held);
+  return held.batched.rows.count + held.confirmed.rows.count > 0 || isFit(route, held);
 }
 
 export const hasUnorderedRequest = ({ held, outstanding, nextSequence }: ForwardStream): boolean =>
@@ -101,13 +112,23 @@ function isFit(route: Route, held: FollowerReads): boolean {
 /** Runs once a turn while reads are held, after routing. */
 export function askForIndex(node: ForwardingView, route: Route, stream: ForwardStream): void {
   const { held } = stream;
+  const { now: since } = node;
+  const group = route.replica!;
+  if (held.confirmed.rows.count > 0) {
+    const { confirmedStamp: stamp, confirmedHorizon: horizon } = held;
+    const [reads, index] = [held.confirmed.take(), group.raft.commitIndex];
+    noteSkippedRound(node, group, reads, index);
+    held.batches.push({ round: 0, since, reads, index, stamp, horizon });
+    wake(node, group);
+  }
   if (held.batched.rows.count > 0) {
     const reads = held.batched.take();
-    held.batches.push({ round: newRound(node), since: node.now, reads, index: 0, stamp: 0 });
+    held.batches.push({ round: newRound(node), since, reads, index: 0, stamp: 0, horizon: 0 });
+    leaveRoundsToReader(node, group, reads.rows);
   }
   if (node.now >= heldDeadline(node, held)) rest(node, route, held.batches[0]!.index);
   else if (!isFit(route, held)) recallReads(node, route);
-  else followBarrier(node, route.replica!, stream);
+  else followBarrier(node, group, stream);
 }
 
 /** Gives the leader's answer to the batches that it serves, and asks for the others. */
@@ -150,6 +171,7 @@ export function recallReads(node: ExecuteView, route: Route): void {
   const { held } = stream;
   if (held.isEmpty) return;
   const all = held.batches.map(({ reads }) => reads);
+  if (held.confirmed.rows.count > 0) all.push(held.confirmed.take());
   if (held.batched.rows.count > 0) all.push(held.batched.take());
   held.batches = [];
   held.bytes = 0;
@@ -169,9 +191,10 @@ export function runFollowerReads(node: ForwardingView, group: Group): void {
   const { held } = group.routing.stream!;
   const batch = held.batches[0]!;
   const { reads, stamp } = batch;
+  const sentAt = Math.max(stamp, batch.horizon);
   const lane = node.storeOut.reads;
   const first = lane.count;
-  const times = { stampNow: stamp, logTime: 0, term: 0, sentAt: stamp };
+  const times = { stampNow: stamp, logTime: 0, term: 0, sentAt };
   const begunAt = node.now;
   batch.since = Number.POSITIVE_INFINITY;
   runJob(node, group, { kind: 'read', batch: reads.batch, times }, () => {
@@ -180,7 +203,7 @@ export function runFollowerReads(node: ForwardingView, group: Group): void {
     const { count, requester, slot } = reads.rows;
     for (let row = 0; row < count; row++) {
       const isDue = lane.status[first + row] === STATUS.EXPIRY_PENDING;
-      if (isDue && requester[row]!.awaitLogTime?.(stamp) === true) continue;
+      if (isDue && requester[row]!.awaitLogTime?.(sentAt) === true) continue;
       if (isDue || lane.isShort(first + row)) {
         recallReads(node, group.route);
         return;
@@ -192,6 +215,6 @@ export function runFollowerReads(node: ForwardingView, group: Group): void {
     // The others have waited for this replica's own work, which is no reason to give them to the leader.
     if (node.now > begunAt) for (const later of held.batches) later.since = node.now;
     held.bytes -= reads.batch.used;
-    held.batched.recycle(reads);
+    (batch.round === 0 ? held.confirmed : held.batched).recycle(reads);
   });
 }

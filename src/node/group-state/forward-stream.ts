@@ -65,6 +65,7 @@ export interface ForwardStream {
 }
 
 interface HeldBatch {
+  /** The barrier's round, or 0 if the reader has confirmed the reads. */
   readonly round: number;
   /** When the batch began to wait. It is infinite once the batch runs, however long that takes. */
   since: number;
@@ -72,10 +73,16 @@ interface HeldBatch {
   /** The read index and the stamp from the leader's answer. Both are 0 until it arrives. */
   index: number;
   stamp: number;
+  /** After a round of the readers, the stamp may be too low. A key that is due by this time is in doubt. */
+  readonly horizon: number;
 }
 
 export class FollowerReads {
   batched = new ReadBatchBuilder();
+  /** This turn's reads that the reader has confirmed, and the latest stamp and horizon among them. */
+  readonly confirmed = new ReadBatchBuilder();
+  confirmedStamp = 0;
+  confirmedHorizon = 0;
   /** The held batches, oldest first. A batch stays here while it runs. */
   batches: HeldBatch[] = [];
   bytes = 0;
@@ -91,6 +98,6 @@ export class FollowerReads {
   }
 
   get isEmpty(): boolean {
-    return this.batches.length + this.batched.rows.count === 0;
+    return this.batches.length + this.batched.rows.count + this.confirmed.rows.count === 0;
   }
 }

@@ -10,7 +10,6 @@ import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { evictionOf } from '../../core/features/eviction/public.ts';
 import { addOrigin, ORIGIN_BYTES, ORIGINS_MAX } from '../../core/forward/origins.ts';
-import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
 import { evictAhead } from '../cache/evictor.ts';
@@ -20,8 +19,13 @@ import { type Group, isTied } from '../group.ts';
 import { copyOf, type ReadRows, type RoutedRequest, type Rows } from '../group-state/batch.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { areReadsBlocked, takeUnblockedReads } from '../reads/blocked-reads.ts';
+import {
+  arrivalOf,
+  leaveRoundsToReader,
+  queueConfirmedReads,
+  useConfirmation,
+} from '../reads/confirmed-reads.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
-import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/replies.ts';
@@ -85,7 +89,9 @@ export function appendToBatch(node: ProposingView, group: Group, request: Routed
   const { source, at, bytes, requester, slot } = request;
   wake(node, group);
   if (isRead(request.operation)) {
-    group.batch.reads.add(request, group.batch.writes.rows.count);
+    const { reads, confirmedReads, writes } = group.batch;
+    if (requester.confirmation && useConfirmation(group, request)) confirmedReads.add(request);
+    else reads.add(request, writes.rows.count);
     return;
   }
   const { writes } = group.batch;
@@ -123,6 +129,7 @@ export function proposeBatches(node: ProposalsView): void {
     if (batch.staleReads.rows.count > 0) {
       readRounds.stale.push({ index, since: node.now, reads: batch.staleReads.take() });
     }
+    if (batch.confirmedReads.rows.count > 0) queueConfirmedReads(node, group);
     const { nextId, questions } = readRounds;
     const mayGather = batch.writes.rows.count > 0 && group.proposals.waiting.length > 0;
     if (!mayGather || !gatherWrites(node, group)) proposeGroup(node, group);
@@ -134,6 +141,7 @@ export function proposeBatches(node: ProposalsView): void {
 
 /** Submits the batch so far. It is called early when an entry is full. */
 export function proposeGroup(node: ProposingView, group: Group): void {
+  if (group.batch.confirmedReads.rows.count > 0) queueConfirmedReads(node, group);
   if (group.batch.reads.rows.count > 0 && areReadsBlocked(group)) {
     const unblocked = takeUnblockedReads(group);
     if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
@@ -254,10 +262,11 @@ function requestReadIndex(node: ProposingView, group: Group, reads: ReadRows): v
   const minIndex = lastEntry(reads.rows, group);
   // The whole batch will see `minIndex`, so its requesters' later reads must see it too.
   if (minIndex > group.raft.commitIndex) noteEntry(reads.rows, group, minIndex);
-  const { currentTerm: term, log } = group.raft;
-  const arrival = { stamp: stampOf(node, group), term, lastIndex: lastIndex(log) };
+  const arrival = arrivalOf(node, group);
   const id = startReadRound(node, group, minIndex);
   group.readRounds.requested.push({ id, since: node.now, arrival, reads });
   const isLeased = leading !== null && leading.leasedRound === leading.round;
   if (isLeased) node.counters.leaseReads += reads.rows.count;
+  // A sole voter has confirmed the reads already.
+  if (leading !== null && leading.reads.length > 0) leaveRoundsToReader(node, group, reads.rows);
 }

@@ -192,6 +192,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
       writes: new WriteBatchBuilder(),
       reads: new ReadBatchBuilder(),
       staleReads: new ReadBatchBuilder(),
+      confirmedReads: new ReadBatchBuilder(),
     },
     proposals: new Proposals(),
     room: new GroupRoom(),

@@ -8,9 +8,9 @@ import type { DropView } from './view.ts';
 /** Whether requests or a load need the replica. Each ends in time, and a drop or a sleep waits for that. */
 export function isReplicaBusy(node: DropView, group: Group): boolean {
   const { requested, confirmed, refused, safe, expiring, stale, retry } = group.readRounds;
-  const { writes, reads, staleReads } = group.batch;
+  const { writes, reads, staleReads, confirmedReads } = group.batch;
   if (node.pausedJob?.group === group || retry !== null) return true;
-  if (group.install.incoming !== null) return true;
+  if (group.install.incoming !== null || confirmedReads.rows.count > 0) return true;
   if (writes.rows.count + reads.rows.count + staleReads.rows.count > 0) return true;
   if (group.readRounds.questions.length + group.readRounds.asked.length > 0) return true;
   if (group.routing.stream?.held.isEmpty === false) return true;

@@ -179,7 +179,7 @@ function batchAlike(
   if (group === null) return row;
   const { connections, counters } = node;
   const { requests } = connections.out;
-  const { reads, writes, staleReads } = group.batch;
+  const { reads, writes, staleReads, confirmedReads } = group.batch;
   const isGet = isRead(request.operation);
   if (isCommandList(request.operation)) {
     const isShort = !isGet && roomOf(node, group).growthRefusal !== null;
@@ -189,7 +189,8 @@ function batchAlike(
   }
   const flags = requests.flags[row]!;
   const isStaleRead = isGet && (flags & FLAG.STALE) !== 0;
-  if (!isLast((isStaleRead ? staleReads : isGet ? reads : writes).rows, request)) return row;
+  const { rows } = isStaleRead ? staleReads : isGet ? reads : writes;
+  if (!isLast(rows, request) && !(isGet && isLast(confirmedReads.rows, request))) return row;
   const { slots } = connection;
   const staleMs = slots.staleMs[slots.at(request.slot)]!;
   let last = row;

@@ -14,7 +14,7 @@ import type { Addon } from './addon.ts';
 import { platformName } from './platform.ts';
 
 /** native/addon/version.h has the same number. */
-const ADDON_VERSION = 26;
+const ADDON_VERSION = 27;
 
 const inNative = (path: string): string =>
   fileURLToPath(new URL(`../../../native/${path}`, import.meta.url));

@@ -219,6 +219,9 @@ export class NativeNet implements DaemonNet {
       case RECORD.READS_RETURNED:
         if (this.#isOpen(id)) this.#reader!.returned(id, a, b);
         break;
+      case RECORD.READS_CONFIRMED:
+        if (this.#isOpen(id)) this.#reader!.confirmed(id, a, b);
+        break;
       case RECORD.CONNECTED:
         this.#announce(id, endsOf(this.#poller.text(a, b)));
         break;

@@ -36,7 +36,8 @@ const NUMBER = {
   TICKET: 5,
   HORIZON: 6,
   APPLIED: 7,
-  TABLES: 8,
+  TERM: 8,
+  TABLES: 9,
 } as const;
 const TABLE_NUMBERS = 8;
 /** The found keys follow the tables, as 32-bit words. */
@@ -69,7 +70,7 @@ const REASONS: readonly ReturnReason[] = [
   'collection',
 ];
 
-const TERMS_BYTES = 11;
+const TERMS_BYTES = 13;
 const GRANT_BYTES = 6;
 const CLOCK_SAMPLES = 8;
 
@@ -148,6 +149,7 @@ export class NativeReader implements ReaderPort {
     numbers[NUMBER.TICKET] = permit.ticket;
     numbers[NUMBER.HORIZON] = permit.horizon;
     numbers[NUMBER.APPLIED] = permit.appliedIndex;
+    numbers[NUMBER.TERM] = permit.term;
     this.#words[WORD.IS_LEADER] = permit.isLeader ? 1 : 0;
     for (let database = 0; database < DATABASES; database++) {
       const table = permit.tables[database] ?? null;
@@ -216,6 +218,11 @@ export class NativeReader implements ReaderPort {
     this.#options.deliver({ kind: 'reads-returned', connection, reason: name, waitedMs });
   }
 
+  /** The poller's record READS_CONFIRMED. */
+  confirmed(connection: ConnectionId, term: number, stamp: number): void {
+    this.#options.deliver({ kind: 'reads-confirmed', connection, term, stamp });
+  }
+
   /** The gate is closed, so the reader is outside. */
   #setGate(bits: number): void {
     const before = Atomics.exchange(this.#words, WORD.GATE, bits);
@@ -247,15 +254,16 @@ function clockOrigin(): number {
 
 /** native/reader/request.h has the layout. */
 function encodeTerms(terms: Terms): Uint8Array {
-  const { protocol, database, flags, nodeId, waitMs, commands, grants } = terms;
+  const { protocol, database, flags, nodeId, waitMs, commands, readNames, grants } = terms;
   const commandBits = commands.reduce((bits, name) => bits | (1 << COMMANDS.indexOf(name)), 0);
   const size = grants.reduce((sum, { name }) => sum + GRANT_BYTES + name.length, TERMS_BYTES);
-  const bytes = Buffer.alloc(size);
+  const bytes = Buffer.alloc(size + readNames.length);
   bytes.set([PROTOCOLS.indexOf(protocol), database, flags]);
   putU16(bytes, 3, nodeId);
   putU32(bytes, 5, waitMs);
   putU16(bytes, 9, commandBits);
-  let at = TERMS_BYTES;
+  putU16(bytes, 11, readNames.length);
+  let at = TERMS_BYTES + bytes.write(readNames, TERMS_BYTES, 'latin1');
   for (const grant of grants) {
     // The byte of database -1 is 0xff.
     bytes.set([Number(grant.isPrefix), grant.database], at);

@@ -10,6 +10,8 @@ const TICKETS = 'apex_ticket_reads_total';
 const TURNS = 'apex_turns_total';
 const KEY = 'confirmed';
 const GET = command('GET', KEY);
+/** Only the core can run this read. */
+const GETRANGE = command('GETRANGE', KEY, '0', '-1');
 const READS = 50;
 const WRITES = 10;
 
@@ -19,20 +21,26 @@ const nodesOf = ({ cluster, id }: Node): Node[] =>
 /**
  * Sends reads one by one until a whole series needs no ticket. A busy machine can make a round fail.
  * Returns the most turns that any node has run during that series, for its timers and heartbeats.
- * With tickets, each read would cost a turn at two nodes.
+ * With tickets, each read would cost a turn at two nodes. The turn that runs a GETRANGE does not count.
  */
-async function readWithoutCores(node: Node, wire: Wire, value: string): Promise<number> {
+async function readWithoutCores(
+  node: Node,
+  wire: Wire,
+  value: string,
+  read = GET,
+): Promise<number> {
+  const turnReads = read === GET ? 0 : READS;
   const look = () => Promise.all(nodesOf(node).map((it) => it.samples()));
   let turns = 0;
   let figures = 'none';
   await until(`${node.name} reads without turns and tickets`, PATIENCE_MS, async () => {
     const before = await look();
-    for (let n = 0; n < READS; n++) await expectValue(node, wire, value);
+    for (let n = 0; n < READS; n++) await expectValue(node, wire, value, read);
     const after = await look();
     const growth = (series: string, at = 0) => after[at]!.get(series)! - before[at]!.get(series)!;
-    turns = Math.max(...after.map((_, at) => growth(TURNS, at)));
+    turns = Math.max(...after.map((_, at) => growth(TURNS, at) - (at === 0 ? turnReads : 0)));
     figures = `${growth(CONFIRMED)} confirmed, ${growth(TICKETS)} tickets, ${turns} turns`;
-    const areConfirmed = growth(DIRECT_READS) === READS && growth(CONFIRMED) === READS;
+    const areConfirmed = growth(DIRECT_READS) === READS - turnReads && growth(CONFIRMED) === READS;
     return areConfirmed && growth(TICKETS) === 0 && turns < READS;
   }).catch((error: Error) => {
     error.message += `; last series: ${figures}`;
@@ -41,8 +49,8 @@ async function readWithoutCores(node: Node, wire: Wire, value: string): Promise<
   return turns;
 }
 
-async function expectValue(node: Node, wire: Wire, value: string): Promise<void> {
-  const reply = await wire.one(GET);
+async function expectValue(node: Node, wire: Wire, value: string, read: string): Promise<void> {
+  const reply = await wire.one(read);
   demand(reply === bulk(value), `${node.name} reads ${shown(reply)} instead of ${value}`);
 }
 
@@ -58,9 +66,10 @@ export async function rounds(clusters: Clusters): Promise<string> {
       const wire = await Wire.open(node, 'resp');
       await writer.call('SET', KEY, 'first');
       const turns = await readWithoutCores(node, wire, 'first');
+      await readWithoutCores(node, wire, 'first', GETRANGE);
       for (let n = 0; n < WRITES; n++) {
         await writer.call('SET', KEY, `${n}`);
-        await expectValue(node, wire, `${n}`);
+        await expectValue(node, wire, `${n}`, n % 2 === 0 ? GET : GETRANGE);
       }
       figures.push(
         `${turns} at ${node === leader ? 'the leader' : 'a follower'} of ${nodes.length}`,
@@ -79,6 +88,7 @@ export async function pausedLeader(clusters: Clusters): Promise<string> {
   const wire = await Wire.open(leader, 'resp');
   await leader.call('SET', KEY, 'old');
   await readWithoutCores(leader, wire, 'old');
+  await readWithoutCores(leader, wire, 'old', GETRANGE);
   // This test causes an election, which must not excuse a failure.
   clusters.forgetElections();
   process.kill(leader.pid, 'SIGSTOP');
@@ -86,7 +96,7 @@ export async function pausedLeader(clusters: Clusters): Promise<string> {
     await until('a new leader takes a write', PATIENCE_MS, () =>
       other.call('SET', KEY, 'new').then(Boolean, () => false),
     );
-    await new Promise((resolve) => wire.socket.write(GET.repeat(READS), resolve));
+    await new Promise((resolve) => wire.socket.write((GET + GETRANGE).repeat(READS / 2), resolve));
   } finally {
     process.kill(leader.pid, 'SIGCONT');
   }

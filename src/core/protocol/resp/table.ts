@@ -7,7 +7,7 @@ import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { type CommandIndex, hasArity, indexByLevel } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
-import { hasKeys } from '../../commands/row.ts';
+import { COMMAND, hasKeys } from '../../commands/row.ts';
 import { ABSENT_COMMANDS } from './absent.ts';
 import { ACL_COMMANDS, aclQueryCommands } from './commands/acl.ts';
 import { CHANGES_COMMANDS } from './commands/changes.ts';
@@ -59,6 +59,17 @@ const BY_NAME = new Map(indexAt(FEATURE_LEVEL_MAX).commands.map((row) => [row.na
 const NAMES = new Set(
   [...BY_NAME.keys(), ...ABSENT_COMMANDS].flatMap((name) => [name, parentOf(name)]),
 );
+
+const { READS, BLOCKS, PAGED, CATALOG } = COMMAND;
+
+/** The names of the commands that are one read of the store, each between spaces. */
+export const READ_NAMES = ` ${[...BY_NAME.values()]
+  .filter(
+    ({ name, flags }) =>
+      (flags & (READS | BLOCKS | PAGED | CATALOG)) === READS && !name.includes('|'),
+  )
+  .map(({ name }) => name)
+  .join(' ')} `;
 
 /** Whether a rule can name it. */
 export const isCommandName = (name: string): boolean => NAMES.has(name);

@@ -30,6 +30,7 @@ const KINDS = [
   'unacknowledged',
   'peer-called',
   'peer-has-other-secret',
+  'reads-confirmed',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -83,6 +84,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
     case 'reads-waiting':
     case 'acts-for':
     case 'reads-returned':
+    case 'reads-confirmed':
       writer.text(JSON.stringify(event));
       break;
     case 'admin':
@@ -135,6 +137,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
     case 'reads-waiting':
     case 'acts-for':
     case 'reads-returned':
+    case 'reads-confirmed':
       return JSON.parse(reader.text());
     case 'admin':
       return { kind, request: JSON.parse(reader.text()) as AdminRequest };

@@ -200,10 +200,10 @@ function tappedReader(reader: ReaderPort, ask: Ask, digest: OutputDigest): Reade
       reader.setMandate(mandate);
     },
     publish(permit) {
-      const { end, wallOffset, ticket, appliedIndex, horizon, isLeader } = permit;
+      const { end, wallOffset, ticket, appliedIndex, term, horizon, isLeader } = permit;
       digest.note(
         'publish',
-        [end, wallOffset, ticket, appliedIndex, horizon, Number(isLeader)],
+        [end, wallOffset, ticket, appliedIndex, term, horizon, Number(isLeader)],
         [],
       );
       reader.publish(permit);

@@ -104,13 +104,19 @@ export async function transferLeadership(server: Nodes): Promise<void> {
   await server.findLeader();
 }
 
-/** The Prometheus text of the node that takes the load. It is empty for other servers. */
-export async function metricsOf(server: Server): Promise<string> {
+/** The Prometheus text of the node that takes the load, or of that at `at`. It is empty for other servers. */
+export async function metricsOf(server: Server, at = server.ports[0]): Promise<string> {
   if (server.kind !== 'nodes') return '';
-  const { id } = server.cluster.members.find(({ port }) => port === server.ports[0])!;
+  const { id } = server.cluster.members.find(({ port }) => port === at)!;
   const text = await server.cluster.get(id, '/metrics');
   if (text === null) throw new Error(`node ${id} does not serve its metrics`);
   return text;
+}
+
+/** The Prometheus texts of all nodes, one after the other. */
+export async function allMetricsOf(server: Server): Promise<string> {
+  const texts = server.ports.map((port) => metricsOf(server, port));
+  return (await Promise.all(texts)).join('\n');
 }
 
 /** The sum of a Prometheus series over its labels. `label`, such as `op="get"`, chooses among them. */

@@ -2,7 +2,7 @@
 import type { Figures } from '../driver/contest.ts';
 import type { Server } from '../driver/contestant.ts';
 import * as flag from '../driver/flags.ts';
-import { counterOf, metricsOf } from '../driver/nodes.ts';
+import { allMetricsOf, counterOf, metricsOf } from '../driver/nodes.ts';
 import type { Load } from '../driver/rows.ts';
 import type { Opened, ValkeyLoad } from './valkey-loads.ts';
 
@@ -44,6 +44,12 @@ function countsOf(before: string, after: string, requests: number): Figures {
   };
 }
 
+/** The same for all nodes together. */
+function totalsOf(before: string, after: string, requests: number): Figures {
+  const each = (name: string) => (counterOf(after, name) - counterOf(before, name)) / requests;
+  return { allTurns: each('apex_turns_total'), allSyncs: each('apex_disk_syncs_total') };
+}
+
 async function open(
   load: ValkeyLoad,
   server: Server,
@@ -79,12 +85,14 @@ export function timed(load: ValkeyLoad, { program, seconds, warmUp = 0 }: Timing
     while (lacking > 0 || performance.now() < warmAt) {
       lacking -= (await prepare().then(send)).requests;
     }
-    const metrics = await metricsOf(server);
+    const [metrics, allMetrics] = [await metricsOf(server), await allMetricsOf(server)];
     sentRequests = 0;
     const finish = async () => {
       const after = await metricsOf(server);
       const share = directShareOf(metrics, after);
-      const counts = server.kind === 'nodes' ? countsOf(metrics, after, sentRequests) : {};
+      if (server.kind !== 'nodes') return {};
+      const totals = totalsOf(allMetrics, await allMetricsOf(server), sentRequests);
+      const counts = { ...countsOf(metrics, after, sentRequests), ...totals };
       return share === null ? counts : { ...counts, directPercent: 100 * share };
     };
     return { prepare, send, finish };

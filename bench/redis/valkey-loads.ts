@@ -87,8 +87,8 @@ function filledBy(write: readonly string[], load: ValkeyLoad): ValkeyLoad {
   return { ...load, open };
 }
 
-const largeHashReads = (name: string): ValkeyLoad =>
-  filledBy(HSET, loadOf(name, ['HGET', 'hash', `element:${NUMBER}`]));
+const largeHashReads = (name: string, targets: ValkeyLoad['targets'] = {}): ValkeyLoad =>
+  filledBy(HSET, loadOf(name, ['HGET', 'hash', `element:${NUMBER}`], targets));
 
 /** Each key is a hash of five fields. `unleased` is the target of three nodes without a lease. */
 function smallHashReads(name: string, words: readonly string[], unleased: number): ValkeyLoad {
@@ -172,11 +172,10 @@ function rateLimits(name: string): ValkeyLoad {
 }
 
 /**
- * One more connection sends SETs, one at a time, while the GETs last. Only the GETs count as requests,
+ * One more connection sends SETs, one at a time, while the reads last. Only the reads count as requests,
  * so the CPU of a request includes a share of the writes.
  */
-function readsBesideWriter(name: string): ValkeyLoad {
-  const load = loadOf(name, GET);
+function readsBesideWriter(load: ValkeyLoad): ValkeyLoad {
   const open: ValkeyLoad['open'] = async (server, program) => {
     const reads = await load.open(server, program);
     const writer = connect(addressOf(server));
@@ -253,14 +252,16 @@ const WRITES: readonly ValkeyLoad[] = [
   writesToTwoDisks('waitaof-50x1'),
   loadOf('setex-50x16', [...SET, 'EX', '3600']),
   loadOf('hset-50x16', ['HSET', 'hash', `element:${NUMBER}`, NUMBER]),
-  largeHashReads('hgetlarge-1x1'),
+  largeHashReads('hgetlarge-1x1', { 'no-lease': rateOf(0.27) }),
+  largeHashReads('hgetlarge-50x1'),
   largeHashReads('hget-50x16'),
   loadOf('lpush-50x16', ['LPUSH', 'list', 'xxx']),
   loadOf('zadd-50x16', ['ZADD', 'zset', NUMBER, `element:${NUMBER}`]),
   unlocks(),
   rateLimits('limiter-50x1'),
-  readsBesideWriter('get-1x1-writer'),
-  readsBesideWriter('get-50x1-writer'),
+  readsBesideWriter(loadOf('get-1x1-writer', GET)),
+  readsBesideWriter(loadOf('get-50x1-writer', GET)),
+  readsBesideWriter(largeHashReads('hgetlarge-50x1-writer')),
   // Nearly every element is new.
   loadOf('pfadd-50x16', ['PFADD', 'visitors', `${NUMBER}:${NUMBER}`], AT_CPU_LIMIT),
   searches(),

@@ -35,6 +35,7 @@ const TITLES = {
   writerRate: "the writer's",
   cpuUs: 'CPU µs',
   allCpuUs: 'CPU µs of all',
+  allTurns: 'turns of all',
   directPercent: 'no turn %',
 };
 

@@ -18,7 +18,7 @@ import { LOAD_NAMES, loadsNamed, nodesIn, SETUPS, type Setup, writeKeys } from '
 // biome-ignore format: a table
 const BROAD_SET = [
   'get-1x1', 'get-50x1', 'get-50x16', 'hget-50x16', 'mix-50x1', 'get-1x1-writer',
-  'set-1x1', 'set-2x1', 'set-50x1', 'set-50x16', 'hset-50x16',
+  'set-1x1', 'set-2x1', 'set-5x1', 'set-50x1', 'set-50x16', 'hset-50x16',
   'unlock-50x16', 'limiter-50x1', 'bullmq', 'sidekiq',
 ];
 

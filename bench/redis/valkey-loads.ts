@@ -246,6 +246,7 @@ const READS: readonly ValkeyLoad[] = [
 const WRITES: readonly ValkeyLoad[] = [
   loadOf('set-1x1', SET),
   loadOf('set-2x1', SET),
+  loadOf('set-5x1', SET),
   loadOf('set-50x1', SET),
   loadOf('set-50x16', SET),
   writesToTwoDisks('waitaof-1x1'),

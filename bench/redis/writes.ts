@@ -43,6 +43,7 @@ interface Plan {
 /** By the name of a load in valkey-loads.ts. */
 const PLANS: Readonly<Record<string, Plan>> = {
   'set-1x1': { warmUp: 40_000, first: 5000, targets: { one: 0.9 } },
+  'set-5x1': { warmUp: 60_000, first: 10_000 },
   'set-50x1': { warmUp: 100_000, first: 40_000 },
   'set-50x16': { warmUp: 500_000, first: 200_000 },
   'limiter-50x1': { warmUp: 100_000, first: 40_000 },
@@ -80,6 +81,8 @@ const TITLES = {
   entries: 'entries',
   syncs: 'syncs',
   reads: 'reads',
+  allTurns: 'turns, all nodes',
+  allSyncs: 'syncs, all nodes',
 };
 
 /** The names of one kind that `--only` has, or else the defaults of that kind. */

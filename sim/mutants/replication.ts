@@ -16,6 +16,20 @@ export const REPLICATION_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'SPARE1',
+    tier: 1,
+    violates: ['DUR'],
+    note: 'the leader counts a spare follower as soon as its append is in the frame that waits',
+    edits: [
+      {
+        file: 'src/node/replication/few-writers.ts',
+        find: '  few.sendsEarly = true;\n',
+        replace:
+          '  few.sendsEarly = true;\n  if (mayWait) progress.matchIndex = (progress.nextIndex - 1) as typeof progress.matchIndex;\n',
+      },
+    ],
+  },
+  {
     id: 'A06',
     tier: 1,
     violates: ['ES', 'LC'],

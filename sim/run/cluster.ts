@@ -370,6 +370,9 @@ export class Cluster {
     const { blocksUntilUs } = this.world.disk(state.config.id);
     const hasSyncedInTurn = blocksUntilUs > this.world.scheduler.nowUs();
     this.probes.sometimes('sync-in-turn', hasSyncedInTurn);
+    const isFollower = state.groups[0]?.raft.role === 'follower';
+    this.probes.sometimes('follower-sync-in-turn', hasSyncedInTurn && isFollower);
+    this.probes.sometimes('spare-follower', Number.isFinite(state.peers?.deadline));
     if (state.phase === 'repairing' && !this.setBacks.includes(state)) {
       this.#checkDamaged(state.config.id);
     }

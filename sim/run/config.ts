@@ -11,6 +11,7 @@ import type { Stream, Streams } from '../world/streams.ts';
 import {
   drawBudgets,
   drawEntryMemory,
+  drawFewWriters,
   drawNode,
   drawRangeParts,
   drawScriptEffects,
@@ -199,6 +200,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
       ...drawRangeParts(streams.stream('range-parts')),
       oldStateBytesMax: streams.stream('old-state').pick([0, 0, 4_000, node.oldStateBytesMax]),
       ...drawSyncInTurn(streams.stream('sync-in-turn')),
+      ...drawFewWriters(streams.stream('few-writers')),
       turnWorkMax,
       limits: { ...node.limits, unsentTotalBytesMax, openWorkMax },
     },

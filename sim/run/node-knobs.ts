@@ -164,6 +164,14 @@ export function drawSyncInTurn(stream: Stream) {
   };
 }
 
+/** With 0, writers are never few. The links of a run are too slow for the default of a quick commit.
+ * Long intervals let many faults meet a frame that waits. */
+export const drawFewWriters = (stream: Stream) => ({
+  fewWritesMax: stream.pick([0, 2, NODE_DEFAULTS.fewWritesMax, 64]),
+  spareMs: stream.pick([2, NODE_DEFAULTS.spareMs, 30]),
+  ...stream.pick([{}, { quickCommitMs: 20 }, { quickCommitMs: 50 }]),
+});
+
 /** The smallest budget is two or three keys, so most entries and transactions take several turns. */
 export function drawBudgets(stream: Stream) {
   const { turnWorkMax, limits } = NODE_DEFAULTS;

@@ -46,10 +46,14 @@ export function startWithTrail(nodes: number, knobs: Knobs = {}): Scenario {
 }
 
 /** Nodes whose turns may wait for the disk, and no random clients. */
-export function startSyncingInTurn(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+export function startSyncingInTurn(
+  nodes: number,
+  knobs: Partial<NodeKnobs> = {},
+  seed = '1',
+): Scenario {
   const config = configOf(nodes, knobs, { clients: 0 });
   config.world.process.syncsInTurn = true;
-  return start(config, '1');
+  return start(config, seed);
 }
 
 /** A cluster without random clients, in which every node has applied a first write. */

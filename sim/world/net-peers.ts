@@ -290,13 +290,20 @@ export class PeerNetwork {
     change(this.path('gossip', source, target));
   }
 
+  /** The frames that the node sends from now on do not leave before `untilUs`. */
+  holdUplink(node: NodeId, untilUs: number): void {
+    const host = this.host(node);
+    host.idleAtUs = Math.max(host.idleAtUs, untilUs);
+  }
+
   /** Queues the message on the uplink. Returns when its last byte is sent. */
   private transmit({ channel, source, bytes }: Message): number {
     const nowUs = this.options.scheduler.nowUs();
     const { uplinkBytesPerMs } = this.options.knobs;
-    if (uplinkBytesPerMs === 0 || pathKindOf(channel, bytes) !== 'frame') return nowUs;
+    if (pathKindOf(channel, bytes) !== 'frame') return nowUs;
     const host = this.host(source);
-    const spanUs = Math.ceil((bytes.length * 1_000) / uplinkBytesPerMs);
+    const spanUs =
+      uplinkBytesPerMs === 0 ? 0 : Math.ceil((bytes.length * 1_000) / uplinkBytesPerMs);
     host.idleAtUs = Math.max(host.idleAtUs, nowUs) + spanUs;
     return host.idleAtUs;
   }

@@ -2,9 +2,10 @@
  * One node's process. It runs the node's driver as an operating system would.
  *
  * 1. Inputs go into a mailbox. After the gather delay, a turn takes up to `turnInputsMax` of them
- *    in arrival order and then calls `turn` once.
+ *    in arrival order and then calls `turn` once. A completion that the driver lets wait plans no turn.
  * 2. A turn also runs shortly after the node's monotonic clock reaches its deadline.
- * 3. A turn uses CPU time, and may wait for the disk. The next turn starts after that.
+ * 3. A turn uses CPU time, and may wait for the disk. The next turn starts after that. The
+ *    frames that it sends after a sync leave when that sync would have ended.
  * 4. A crash drops the driver and disables its ports at once, even in the middle of a turn.
  * 5. A paused process does nothing. Time advances and its mailbox fills.
  * 6. Bytes from a client are valid until the end of the turn that took them. Then they are
@@ -263,6 +264,7 @@ export class SimulatedProcess {
       return;
     }
     this.mailbox.push(event);
+    if (event.kind === 'disk' && this.driver.canWait?.(event.completion) === true) return;
     this.planTurn();
   }
 
@@ -384,13 +386,15 @@ export class SimulatedProcess {
   }
 
   private blockingDisk(isAlive: () => boolean): BlockingDiskPort {
-    const { disk } = this.options;
+    const { disk, net, node } = this.options;
     return {
       lastSyncMicros: () => disk.lastSyncMicros(),
       writeNow: (write) => {
         this.reader?.interleave();
         const code = isAlive() ? disk.writeNow(write) : null;
-        if (code !== null) this.busyUntilUs = Math.max(this.busyUntilUs, disk.blocksUntilUs);
+        if (code === null) return null;
+        this.busyUntilUs = Math.max(this.busyUntilUs, disk.blocksUntilUs);
+        net.peers.holdUplink(node, disk.blocksUntilUs);
         return code;
       },
     };

@@ -179,6 +179,14 @@ export function wake({ awake, sleepers }: CommonView, group: Group): void {
 /** The number of reads and writes since the node's start. */
 export const requestCount = ({ counters }: CommonView): number => counters.gets + counters.puts;
 
+/** It grows with each read at this node, and with each that this node confirms for another. */
+export function totalReads({ connections, counters, groups }: CommonView): number {
+  connections.loans.count();
+  let reads = counters.gets;
+  for (const group of groups) reads += group.counters.reads;
+  return reads;
+}
+
 /** This is false as well while the node does not know its groups. */
 export const hasSeveralGroups = ({ ring }: CommonView): boolean => ring?.isSplit === true;
 

@@ -107,11 +107,14 @@ export interface NodeConfig extends RaftTuning {
   readonly gatheredWritersMin: number;
   readonly quickCommitMs: number;
   /**
-   * A sole voter syncs inside the turn after this many flushes in a row that were calm, with
+   * A node syncs inside the turn after this many flushes in a row that were calm, with
    * syncs this quick on average (replication/sync-in-turn.ts).
    */
   readonly calmFlushesMin: number;
   readonly quickSyncMicros: number;
+  /** With so few open writes, spare followers get a frame at this interval (replication/few-writers.ts). */
+  readonly fewWritesMax: number;
+  readonly spareMs: number;
   /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
@@ -245,6 +248,8 @@ export const NODE_DEFAULTS = {
   quickCommitMs: 1,
   calmFlushesMin: 16,
   quickSyncMicros: 2000,
+  fewWritesMax: 8,
+  spareMs: 5,
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,

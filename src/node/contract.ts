@@ -98,6 +98,8 @@ export interface NodePorts {
 
 export interface NodeDriver {
   input(event: NodeEvent): void;
+  /** Whether this completion, which has just arrived, needs no turn before the deadline. */
+  canWait?(completion: DiskCompletion): boolean;
   /**
    * `now` is monotonic, `wall` is the wall clock, both in milliseconds and read once a turn.
    * `micros` is `now` in microseconds, finer where the driver knows it; only latencies use it.

@@ -330,3 +330,10 @@ export const isTransferring = (group: Group): boolean =>
 /** Whether the snapshot is fully written and waits only for confirmation. */
 export const awaitsConfirmation = ({ files, saving }: Group): boolean =>
   isSaving(files) && saving.confirmation?.isWritten === true;
+
+/** A quick commit counts for this long. */
+const QUICK_FOR_MS = 1000;
+
+/** Whether the nodes' CPU limits the rate of this leader's commits, and not the round trip. */
+export const hasQuickCommits = ({ proposals }: Group, now: Millis): boolean =>
+  now < proposals.quickAt + QUICK_FOR_MS;

@@ -109,6 +109,7 @@ export function nodeDeadline(node: NodeState): Millis {
 function servingDeadline(node: NodeState): number {
   let earliest = Math.min(
     node.timersAt,
+    node.peers?.deadline ?? NEVER,
     node.cache.dueAt,
     node.streamed.dueAt,
     node.connections.outlets.dueAt,

@@ -33,6 +33,7 @@ import {
   peerFrameLevel,
   peerFrameToStore,
   readPeerFrame,
+  SYNC_IN_TURN,
 } from '../core/protocol/peer-frame.ts';
 import { MESSAGE_TYPE, readMessage } from '../core/raft/codec.ts';
 import type { Append, Message } from '../core/raft/message.ts';
@@ -61,6 +62,7 @@ import { receivePubSub } from './pubsub/step.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
 import { followerLostEntries } from './repair/set-back.ts';
+import { noteServing } from './replication/few-writers.ts';
 import { noteCommitted } from './replication/freshness.ts';
 import { stepWaitingWal, stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
@@ -308,6 +310,7 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
   const flags = peerFrameFlags(view);
   if ((flags & HAS_USERS) !== 0) node.userWatch.exist = true;
   if ((flags & HAS_REVOCATIONS) !== 0) node.userWatch.hasRevocations = true;
+  node.fewWriters.isInvited = (flags & SYNC_IN_TURN) !== 0;
   while (nextMessage(view)) {
     if (view.group >= GROUPS_MAX) {
       node.counters.badFrames++;
@@ -334,6 +337,7 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         if (group !== null) receiveSnapshotMessage(node, group, view, from);
         break;
       case CHANNEL.FORWARD:
+        if (group !== null && group.raft.leading !== null) noteServing(node, from.id);
         if (view.type === FORWARD_TYPE.PIECE_QUESTION || view.type === FORWARD_TYPE.PIECE)
           receiveAboutPieces(node, view, from);
         else receiveForward(node, view, from);

@@ -8,6 +8,7 @@ import type { Failure } from '../base/errors.ts';
 import { type Millis, NEVER, ZERO_TICKET } from '../base/units.ts';
 import { Budget } from '../core/budget/budget.ts';
 import { expectChanges } from '../core/changing-fields.ts';
+import type { DiskCompletion } from '../core/disk.ts';
 import { DamagedValue } from '../core/engine/cold/values.ts';
 import { clearStoreOut, newStoreOut } from '../core/engine/state.ts';
 import { FormationOut } from '../core/formation/state.ts';
@@ -50,6 +51,7 @@ import { newSetBackWatch } from './repair/set-back.ts';
 import { USERS_LAG_MS } from './replicas/timeouts.ts';
 import { DiskRouter } from './replication/disk-router.ts';
 import { knownLevel, leastLevel, offeredLevel } from './replication/feature-level.ts';
+import { FewWriters, letSyncWait } from './replication/few-writers.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { newSyncInTurn } from './replication/sync-in-turn.ts';
 import { REQUEST_FEATURES } from './request-features.ts';
@@ -233,6 +235,7 @@ export class Node implements NodeDriver {
       reservedBytes: 0,
       lastTicket: ZERO_TICKET,
       syncInTurn: newSyncInTurn(ports.blockingDisk ?? null),
+      fewWriters: new FewWriters(),
       nextSweep: 0 as Millis,
       peakBytes: 0,
       nextMembershipUpdate: 0 as Millis,
@@ -271,6 +274,10 @@ export class Node implements NodeDriver {
 
   input(event: NodeEvent): void {
     this.state.inputs.push(event);
+  }
+
+  canWait({ code }: DiskCompletion): boolean {
+    return this.state.fewWriters.isOn && code === 'OK' && letSyncWait(this.state);
   }
 
   turn(now: Millis, wall: number, micros = now * 1000): void {

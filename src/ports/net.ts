@@ -19,6 +19,8 @@ export interface NetPort {
    * connection, so it may overtake others. It is dropped if the peer has no such connection.
    */
   sendPeer(target: NodeId, frame: Uint8Array): void;
+  /** A port that collects what a turn sends has this. It sends all of that at once. */
+  sendNow?(): void;
   /** A SWIM datagram to a node's gossip port. */
   sendGossip(target: NodeId, datagram: Uint8Array): void;
   /**

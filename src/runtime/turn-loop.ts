@@ -2,7 +2,8 @@
  * Drives a node on Node's event loop: one turn for all input of one pass.
  *
  * 1. Input goes to the driver at once and schedules a turn. The turn runs after the poll phase
- *    (`setImmediate`), when all ready sockets and completions have been handled.
+ *    (`setImmediate`), when all ready sockets and completions have been handled. A completion that
+ *    the driver lets wait schedules none.
  * 2. Clocks are read once per turn.
  * 3. One timer covers the driver's deadline. It is reset only when the deadline moves earlier. If
  *    it fires early, that costs a check, never a turn.
@@ -62,7 +63,9 @@ export class TurnLoop implements WakeUps {
 
   accept(event: NodeEvent): void {
     if (this.#isEnded) return;
-    this.#options.driver.input(event);
+    const { driver } = this.#options;
+    driver.input(event);
+    if (event.kind === 'disk' && driver.canWait?.(event.completion) === true) return;
     this.#hasInput = true;
     if (!this.#isInWakeUp) this.#plan();
   }

@@ -32,7 +32,9 @@ export class TimerCheck {
       this.#seen.set(raft, { role, term, contact, deadline, hurriesUntil, timeoutMs });
       return;
     }
+    const isSooner = now < hurriesUntil && deadline < seen.deadline;
     if (
+      !isSooner &&
       seen.deadline !== deadline &&
       seen.hurriesUntil === hurriesUntil &&
       seen.timeoutMs === timeoutMs

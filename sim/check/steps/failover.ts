@@ -1,7 +1,8 @@
 /**
  * When a follower may campaign before its election timeout (ADR 0083).
  *
- * 1. Only the report that its leader is gone starts a hurry. A leader or a new term ends it.
+ * 1. The report that its leader is gone starts a hurry. So does a pre-vote for a worse log, once the
+ *    leader has been silent for an election timeout. A leader or a new term ends it.
  * 2. A hurry lasts one election timeout, and begins when the node's promise ends.
  * 3. A node in a hurry denies a pre-vote for an equal log to the voters after it.
  */
@@ -17,13 +18,25 @@ export function checkHurry({ raft, before, now }: Step, event: RaftEvent): void 
   if (raft.leader !== NOBODY || raft.currentTerm !== before.term) {
     violate('liveness', `node ${self.id} still hurries with a leader, or in a new term`);
   }
-  if (raft.hurriesUntil === before.hurriesUntil) return;
+  const isSame = raft.hurriesUntil === before.hurriesUntil;
+  if (isSame && raft.electionDeadline >= before.electionDeadline) return;
   const freeAt = Math.max(now, before.promise.until);
   if (raft.electionDeadline < freeAt) {
     violate('linearizable', `node ${self.id} plans a campaign during a read lease`);
   }
-  if (event.kind === 'leader-gone' && raft.hurriesUntil === freeAt + electionTimeoutMs) return;
+  const isSilent = now - before.contact >= electionTimeoutMs;
+  const isReported = event.kind === 'leader-gone' || (isSilent && asksWithWorseLog(event, before));
+  if (isSame || (isReported && raft.hurriesUntil === freeAt + electionTimeoutMs)) return;
   violate('liveness', `node ${self.id} hurries without a reason, or for too long: ${event.kind}`);
+}
+
+export function asksWithWorseLog(
+  event: RaftEvent,
+  { lastIndex, lastTerm }: Step['before'],
+): boolean {
+  if (event.kind !== 'message' || event.message.type !== 'pre-vote') return false;
+  const asked = event.message;
+  return asked.lastTerm === lastTerm ? asked.lastIndex < lastIndex : asked.lastTerm < lastTerm;
 }
 
 export function hasPrecedence({ raft, before, now }: Step, request: PreVote): boolean {

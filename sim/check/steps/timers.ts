@@ -13,6 +13,7 @@ import type { RaftState } from '../../../src/core/raft/state.ts';
 import { raft as machine } from '../../../src/core/raft/step.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
+import { asksWithWorseLog } from './failover.ts';
 import type { Mirror } from './mirror.ts';
 import { isPromised, otherVoters, type Step, sentTo } from './step.ts';
 
@@ -42,7 +43,9 @@ export class TimeoutDraws {
     if (deadline === before.electionDeadline) return;
     const isRepeat =
       event.kind === 'tick' && deadline > now && deadline <= now + config.heartbeatMs;
-    if (now < raft.hurriesUntil && (isRepeat || event.kind === 'leader-gone')) return;
+    const isSooner = now >= before.hurriesUntil || deadline < before.electionDeadline;
+    const isReport = event.kind === 'leader-gone' || (isSooner && asksWithWorseLog(event, before));
+    if (now < raft.hurriesUntil && (isRepeat || isReport)) return;
     if (!isRenewalDue(step, event, before)) {
       violate('liveness', `node ${config.self.id} resets its timer for no reason: ${event.kind}`);
     }

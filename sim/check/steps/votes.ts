@@ -3,7 +3,7 @@
  *
  * 1. It grants a vote exactly when the rules allow, and replies to every request. Exception: it
  *    ignores a request that would depose an active leader, or break a promise.
- * 2. A pre-vote request changes no state.
+ * 2. A pre-vote request changes no state, except that one for a worse log may hurry its receiver (failover.ts).
  * 3. A reply counts only for the role and term of its request. The node advances to the next role
  *    exactly when it has a quorum.
  * 4. Granting a vote or campaigning resets the election timer (§3.4).
@@ -103,7 +103,8 @@ export function checkPreVoteRequest(step: Step, request: PreVote, before: Mirror
   }
   const isSame = raft.currentTerm === before.term && raft.role === before.role;
   const isTimerUnchanged = raft.electionDeadline === before.electionDeadline;
-  if (isSame && isTimerUnchanged && raft.leader === before.leader) return;
+  const isHurried = step.now < raft.hurriesUntil && !isUpToDate(request, before);
+  if (isSame && (isHurried || (isTimerUnchanged && raft.leader === before.leader))) return;
   violate('liveness', `node ${id} changes state on a pre-vote request`);
 }
 

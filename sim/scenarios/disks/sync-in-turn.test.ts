@@ -69,7 +69,7 @@ test.each([1, 4])('with %i groups, the turn that takes a lone write also answers
   expect(scenario.read('k')).toBe('last');
 });
 
-test('a node with other voters never waits', () => {
+test('a leader with other voters never waits', () => {
   expect(start(3).countInTurn(4 * CALM)).toBe(0);
 });
 

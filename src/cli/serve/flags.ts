@@ -198,7 +198,7 @@ export function serveOptions(): Option[] {
     onOffOption('--aio <mode>', 'let the native disk write the log through Linux AIO', 'on'),
     onOffOption(
       '--sync-in-turn <mode>',
-      'let a sole voter wait for quick syncs on its main thread',
+      'let a sole voter, or a follower without clients, wait for quick syncs on its main thread',
       'on',
     ),
     ...serveSettingOptions(),

@@ -64,6 +64,8 @@ export const HAS_USERS = 1;
 export const EXPRESS = 2;
 /** The sender's catalog has a record of revoked certificates. */
 export const HAS_REVOCATIONS = 4;
+/** The receiver may wait for the sync of this frame's entries inside its turn. */
+export const SYNC_IN_TURN = 8;
 
 const FLAGS_AT = 6;
 const LEVEL_AT = 20;

@@ -8,6 +8,9 @@
  *    because the others may get their reports later. A leader, a vote or a new term ends the hurry.
  * 3. All followers notice at once, which would split the vote. So they start in a fixed order. On a
  *    slow link their requests still cross, so each denies a later one whose log is no better.
+ * 4. A follower that a quorum does not need usually lacks the last entries, and cannot win. Its pre-vote
+ *    takes it out of the order. A follower that has not heard its leader for an election timeout also
+ *    takes that pre-vote as the report, because its own timer may run much longer.
  */
 import type { Millis, NodeId } from '../../base/units.ts';
 import { isVoteNeeded } from './configurations.ts';
@@ -29,16 +32,39 @@ function placeOf(state: RaftState, node: NodeId): number {
   return at < 0 ? voters.length : (at + state.config.group) % voters.length;
 }
 
+const mayCampaign = (state: RaftState, now: Millis): boolean =>
+  isVoteNeeded(state) && !state.isQuarantined && mayCampaignByClock(state, now);
+
 export function leaderGone(state: RaftState, now: Millis): void {
   const gone = state.leaderMember;
   if (gone === null) return;
   forgetLeader(state);
-  if (!isVoteNeeded(state) || state.isQuarantined || !mayCampaignByClock(state, now)) return;
-  const place = placeOf(state, state.config.self.id);
-  const ahead = placeOf(state, gone.id) < place ? place - 1 : place;
+  if (!mayCampaign(state, now)) return;
+  state.passedOver.push(gone.id);
   const freeAt = Math.max(now, state.promisedUntil);
-  state.electionDeadline = (freeAt + ahead * hurriedStepMs(state)) as Millis;
+  state.electionDeadline = startAfter(state, freeAt);
   state.hurriesUntil = (freeAt + state.config.electionTimeoutMs) as Millis;
+}
+
+/** When this node campaigns, if the first of the order does so at `freeAt`. */
+function startAfter(state: RaftState, freeAt: number): Millis {
+  const place = placeOf(state, state.config.self.id);
+  const ahead = currentConfiguration(state).voters.filter(
+    ({ id }) => placeOf(state, id) < place && !state.passedOver.includes(id),
+  );
+  return (freeAt + ahead.length * hurriedStepMs(state)) as Millis;
+}
+
+/** A node whose log is behind ours has asked for a pre-vote (rule 4). */
+export function passOver(state: RaftState, node: NodeId, now: Millis): void {
+  if (state.role !== 'follower' || !mayCampaign(state, now) || state.passedOver.includes(node))
+    return;
+  state.passedOver.push(node);
+  if (now < state.hurriesUntil) {
+    const startAt = startAfter(state, Math.max(now, state.promisedUntil));
+    if (startAt < state.electionDeadline) state.electionDeadline = startAt;
+  } else if (now - state.lastLeaderContact >= state.config.electionTimeoutMs)
+    leaderGone(state, now);
 }
 
 /** Whether this node denies the pre-vote in favour of its own campaign (rule 3). */

@@ -43,6 +43,7 @@ export function becomeLeader(state: RaftState, out: RaftOut, now: Millis): void 
     progress: [],
     noopIndex: (lastIndex(state.log) + 1) as LogIndex,
     round: 0,
+    matches: 0,
     reads: [],
     renewals: [],
     leasedRound: 0,

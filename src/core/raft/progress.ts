@@ -20,6 +20,7 @@ export function newProgress(member: Member, nextIndex: LogIndex, now: Millis): P
     member,
     matchIndex: 0 as LogIndex,
     matchRound: 0,
+    matchOrder: 0,
     nextIndex,
     mode: 'probe',
     isProbeOut: false,

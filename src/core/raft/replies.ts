@@ -34,6 +34,7 @@ export function receiveAppendReply(
     }
     receiveRejection(state, progress, reply);
   } else if (doesCount(state, reply.durability)) {
+    if (reply.matchIndex > progress.matchIndex) progress.matchOrder = ++state.leading.matches;
     acceptThrough(progress, state.log, reply.matchIndex);
     progress.matchRound = state.leading.round;
     advanceCommit(state, out);

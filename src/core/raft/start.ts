@@ -49,6 +49,7 @@ export function newRaft(config: RaftConfig): RaftState {
     promisedTo: null,
     waivesPromises: false,
     hurriesUntil: 0 as Millis,
+    passedOver: [],
     isQuarantined: false,
     isClockSkewed: false,
     durability: config.durability,

@@ -79,6 +79,8 @@ export interface Progress {
   matchIndex: LogIndex;
   /** The leader's round at the member's last acknowledgement. Later rounds were sent after it. */
   matchRound: number;
+  /** The leader's `matches` when `matchIndex` last rose. It tells which member had an entry first. */
+  matchOrder: number;
   /** Next index to send. In replicate mode it runs ahead of the acknowledgements. */
   nextIndex: LogIndex;
   mode: ProgressMode;
@@ -129,6 +131,8 @@ export interface LeaderState {
   /** Index of this term's first entry. Until it commits, the commit index may be out of date. */
   readonly noopIndex: LogIndex;
   round: number;
+  /** The number of acknowledgements that have raised a match index. */
+  matches: number;
   reads: PendingRead[];
   /** The rounds that may still give a lease, oldest first. */
   readonly renewals: Renewal[];
@@ -192,6 +196,8 @@ export interface RaftState {
   waivesPromises: boolean;
   /** Until then this node campaigns at short intervals, because its leader is gone (failover.ts). */
   hurriesUntil: Millis;
+  /** The nodes that cannot win the next election. The list is emptied when the timer restarts. */
+  passedOver: NodeId[];
   /** The applied state is lost or wrong, and is being replaced (quarantine.ts). */
   isQuarantined: boolean;
   /** Whether this node's clock was far from the last cluster time that a leader sent. */

@@ -8,6 +8,7 @@ import { forgetLeader, type RaftState } from './state.ts';
 
 export function resetElectionDeadline(state: RaftState, now: Millis): void {
   state.hurriesUntil = 0 as Millis;
+  if (state.passedOver.length > 0) state.passedOver = [];
   const base = state.config.electionTimeoutMs;
   state.electionDeadline = (now + base + nextBelow(state.prng, base)) as Millis;
 }

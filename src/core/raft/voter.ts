@@ -7,13 +7,13 @@
  *    no vote, even at a higher term. The exceptions are a leadership transfer, and a request from
  *    that leader itself, which must have stepped down.
  * 3. A learner replies too: the candidate may know a newer configuration.
- * 4. A pre-vote changes no term, no vote and no timer.
+ * 4. A pre-vote changes no term and no vote, and restarts no timer.
  * 5. A node ignores requests that would break its promise to a leader (lease.ts). The candidate
  *    repeats them.
  */
 import { type Millis, NOBODY } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
-import { goesFirst } from './failover.ts';
+import { goesFirst, passOver } from './failover.ts';
 import { isVoteWithheld } from './lease.ts';
 import { lastIndex, lastTerm } from './log.ts';
 import type { PreVote, Vote } from './message.ts';
@@ -36,6 +36,7 @@ export function hasFreshLeader(state: RaftState, now: Millis): boolean {
 }
 
 export function receivePreVote(state: RaftState, out: RaftOut, asked: PreVote, now: Millis): void {
+  if (!isUpToDate(state, asked)) passOver(state, asked.from.id, now);
   // A denial might end the campaign, although this node knows no leader.
   if (!hasFreshLeader(state, now) && isVoteWithheld(state, asked.from, now)) return;
   const hasOtherLeader = hasFreshLeader(state, now) && asked.from.id !== state.leader;

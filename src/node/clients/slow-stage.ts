@@ -26,10 +26,10 @@ export class SlowStages {
   readonly #fsyncMicros = new Float64Array(APPENDS_KEPT);
   #next = 0;
 
-  /** The records of the turn at `appendedAt` became durable in this turn. */
-  noteDurable(appendedAt: number): void {
+  /** The records of the turn at `appendedAt` took `micros` to become durable. */
+  noteDurable(appendedAt: number, micros: number): void {
     this.#appendedAt[this.#next] = appendedAt;
-    this.#fsyncMicros[this.#next] = this.turnAt - appendedAt;
+    this.#fsyncMicros[this.#next] = micros;
     this.#next = (this.#next + 1) % APPENDS_KEPT;
   }
 

@@ -5,11 +5,19 @@
  * 2. Messages that are held at a crash are never sent.
  * 3. The queue is bounded. Raft emits at most one held message per peer and step. At the limit, the
  *    oldest append reply to the same peer is dropped, because the newest supersedes it.
+ * 4. Of the acknowledgements that one sync releases, only the last is sent.
  */
 import { dropFirst } from '../../base/lists.ts';
 import type { HeldMessage, Message } from '../../core/raft/message.ts';
 
 export const HELD_MAX = 4096;
+
+function supersedes(later: Message, earlier: Message): boolean {
+  if (later.type !== 'append-reply' || earlier.type !== 'append-reply') return false;
+  if (!later.accepted || !earlier.accepted || later.term !== earlier.term) return false;
+  if (later.durability !== earlier.durability) return false;
+  return later.matchIndex >= earlier.matchIndex && later.round >= earlier.round;
+}
 
 export class HeldMessages {
   #messages: HeldMessage[] = [];
@@ -34,8 +42,10 @@ export class HeldMessages {
   /** Sends, in order, every message whose ticket is now durable. */
   release(durableTicket: number, send: (message: Message) => void): void {
     while (this.count > 0 && this.#messages[this.#head]!.ticket <= durableTicket) {
-      send(this.#messages[this.#head]!.message);
-      this.#head++;
+      const { message } = this.#messages[this.#head++]!;
+      const next = this.#head < this.#messages.length ? this.#messages[this.#head]! : null;
+      if (next === null || next.ticket > durableTicket || !supersedes(next.message, message))
+        send(message);
     }
     // Free the sent messages once they outnumber the held ones.
     if (this.#head > this.count) {

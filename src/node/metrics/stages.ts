@@ -35,6 +35,8 @@ export class Timings {
   readonly missedPings = new Map<NodeId, number>();
   /** WAL appends that are not durable yet, oldest first. */
   readonly appends: { readonly ticket: Ticket; readonly since: number }[] = [];
+  /** The stopwatch at the end of a sync that has caused no turn, or 0. The stage `fsync` ends there. */
+  syncedAt = 0;
   /** When the current ping was sent. */
   pingedAt = 0;
   /** Returns microseconds. If null, stages within a turn measure 0. */
@@ -50,8 +52,7 @@ export class Timings {
 export function noteStage(node: TimingView, stage: Stage, since: number): void {
   node.timings.stages[stage].note(Math.max(0, node.connections.micros - since));
   const { stages } = node.connections;
-  if (stage === 'fsync') stages.noteDurable(since);
-  else if (stage === 'replicate') stages.committedAt = stages.turnAt;
+  if (stage === 'replicate') stages.committedAt = stages.turnAt;
 }
 
 /** The turn's records go to the log under `ticket`. */
@@ -59,10 +60,14 @@ export function noteAppend(node: TimingView, ticket: Ticket): void {
   node.timings.appends.push({ ticket, since: node.connections.micros });
 }
 
-export function noteDurable(node: TimingView, durable: Ticket): void {
-  const { appends } = node.timings;
+export function noteDurable({ timings, connections }: TimingView, durable: Ticket): void {
+  const { appends, syncedAt } = timings;
+  timings.syncedAt = 0;
   while (appends.length > 0 && appends[0]!.ticket <= durable) {
-    noteStage(node, 'fsync', takeFirst(appends).since);
+    const { since } = takeFirst(appends);
+    const micros = Math.max(0, (syncedAt > 0 ? syncedAt : connections.micros) - since);
+    timings.stages.fsync.note(micros);
+    connections.stages.noteDurable(since, micros);
   }
 }
 

@@ -12,12 +12,10 @@
  * 4. The entry in flight is young. The batch is proposed when that ends, even without an answer.
  * 5. The node does not throttle. The throttle charges a turn's entries to the writers of that turn.
  */
-import type { Group } from '../group.ts';
+import { type Group, hasQuickCommits } from '../group.ts';
 import type { Rows } from '../group-state/batch.ts';
 import type { ProposalsView } from './view.ts';
 
-/** A quick commit counts for this long. */
-const QUICK_FOR_MS = 1000;
 /** An entry is young for this many times the duration of a quick commit. */
 const YOUNG_COMMITS = 4;
 /** The most writes of a short pipeline. */
@@ -28,7 +26,7 @@ export function gatherWrites(node: ProposalsView, group: Group): boolean {
   const { batch, raft, proposals, readRounds } = group;
   const inFlight = proposals.waiting.at(-1)!;
   if (inFlight.index <= raft.commitIndex) return false;
-  if (node.now >= proposals.quickAt + QUICK_FOR_MS) return false;
+  if (!hasQuickCommits(group, node.now)) return false;
   if (batch.reads.rows.count > 0 || readRounds.questions.length > 0) return false;
   if (raft.leading === null || raft.leading.progress.length === 1) return false;
   if (node.throttle.isOn) return false;

@@ -26,6 +26,7 @@ import {
   useConfirmation,
 } from '../reads/confirmed-reads.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
+import { judgeWriters } from '../replication/few-writers.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/replies.ts';
@@ -164,6 +165,7 @@ function proposeWrites(node: ProposingView, group: Group): void {
   if (limit === null && group.store.hooks.uses !== null && evictionOf(group.store) !== null)
     evictAhead(node, group, bytes);
   if (group.store.hooks.endEntry !== null) pauseBuilds(node, group, bytes);
+  if (group.raft.leading?.progress.length !== 1) judgeWriters(node, group, rows.count);
   const failure = limit ?? proposeEntry(node, group, bytes, rows.count);
   if (failure !== null) {
     const code = refusalCode(failure);

@@ -28,6 +28,11 @@ export class DiskRouter {
     this.#disk = disk;
   }
 
+  /** The number of operations that are submitted, and not yet routed. */
+  get running(): number {
+    return this.#users.size;
+  }
+
   submit(user: DiskUser, group: number, submissions: readonly DiskSubmission[]): void {
     for (const { ticket, operation } of submissions) {
       const number = this.#next++;

@@ -12,6 +12,7 @@ import type { Append, Message } from '../../core/raft/message.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { overtakingHeartbeat } from '../../core/raft/replicate.ts';
 import type { Group } from '../group.ts';
+import { noteServing, sendNewEntry } from './few-writers.ts';
 import { BULK_BYTES } from './peers.ts';
 import type { RaftStepView } from './view.ts';
 
@@ -28,9 +29,12 @@ export function sendOnLinks(node: RaftStepView, group: Group, event: RaftEvent, 
     if (isExpress || peers.isCrowded(message.to, node.now)) peers.sendExpress(group.id, message);
     return;
   }
-  peers.sendRaft(group.id, message);
+  const isNewEntry = event.kind === 'propose' && message.type === 'append';
+  if (isNewEntry && node.fewWriters.isOn) sendNewEntry(node, group, message);
+  else peers.sendRaft(group.id, message);
   if (message.type !== 'append' || message.entries.length > 0) return;
-  if (event.kind !== 'tell-commit') overtake(node, group, message, event.kind === 'tick');
+  if (event.kind === 'tell-commit') noteServing(node, message.to.id);
+  else overtake(node, group, message, event.kind === 'tick');
 }
 
 function overtake(

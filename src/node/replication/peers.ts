@@ -4,7 +4,8 @@
  * A frame starts with its first message and is sent when it is full or the turn ends. Messages to
  * one peer keep their order. A target that is idle for a minute is forgotten, because its buffer
  * takes memory and replaced stores never return. Messages for the express link have their own frame.
- * A frame whose messages can all wait stays open beyond the turn, until another one joins them.
+ * A frame whose messages can all wait stays open beyond the turn, until one of them is due or another
+ * one joins them.
  */
 
 import { fromHex } from '../../base/bytes.ts';
@@ -14,6 +15,7 @@ import {
   type GroupId,
   type Millis,
   millis,
+  NEVER,
   type NodeId,
   type StoreId,
 } from '../../base/units.ts';
@@ -25,6 +27,7 @@ import {
   type MessageHead,
   type PeerAddress,
   PeerFrameWriter,
+  SYNC_IN_TURN,
 } from '../../core/protocol/peer-frame.ts';
 import { MESSAGE_TYPE, messageBytes, writeMessage } from '../../core/raft/codec.ts';
 import type { Message } from '../../core/raft/message.ts';
@@ -50,7 +53,9 @@ interface Outgoing {
   readonly writer: PeerFrameWriter;
   readonly isExpress: boolean;
   isOpen: boolean;
-  /** The bytes of the open frame's messages, if all of them can wait. Otherwise it is 0. */
+  /** For how long after `sentAt` all messages of the open frame can wait. */
+  waitMs: number;
+  /** The bytes of the open frame's messages. */
   waitingBytes: number;
   /** For how long after `sentAt` large frames may still be on their way. */
   crowdedMs: number;
@@ -68,6 +73,8 @@ export class Peers {
   /** Every frame carries these flags: HAS_USERS and HAS_REVOCATIONS. */
   catalogFlags = 0;
   framesSent = 0;
+  /** When the first of the frames is due that the last `flush` has left open. */
+  deadline: number = NEVER;
 
   constructor(net: NetPort, self: Member, advertised: string | null) {
     this.#net = net;
@@ -82,13 +89,19 @@ export class Peers {
     clearList(this.#outgoing);
   }
 
-  sendRaft(group: GroupId, message: Message): void {
-    this.#addRaft(group, message, false);
-    if (message.type === 'append') this.sendAddress(message.to, group, message.term);
+  /** The message may wait until `waitMs` have passed since the last frame to its target. */
+  sendRaft(group: GroupId, message: Message, waitMs = 0): void {
+    this.#addRaft(group, message, false, waitMs);
+    if (message.type === 'append') this.sendAddress(message.to, group, message.term, waitMs);
   }
 
   sendExpress(group: GroupId, message: Message): void {
-    this.#addRaft(group, message, true);
+    this.#addRaft(group, message, true, 0);
+  }
+
+  /** Lets the member sync the entries of its open frame inside its turn. That frame must be due. */
+  invite(to: Member): void {
+    this.#find(to, false).writer.setFlags(this.catalogFlags | SYNC_IN_TURN);
   }
 
   /** Whether a message on the main link may have to wait behind large frames. */
@@ -97,50 +110,47 @@ export class Peers {
     return now - sentAt < crowdedMs;
   }
 
-  #addRaft(group: GroupId, message: Message, isExpress: boolean): void {
+  #addRaft(group: GroupId, message: Message, isExpress: boolean, waitMs: number): void {
     const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[message.type], group };
     const bodyBytes = messageBytes(message);
-    const writer = this.#writerFor(message.to, bodyBytes, isExpress);
+    const writer = this.#writerFor(message.to, bodyBytes, isExpress, waitMs);
     const at = writer.addBlank(head, bodyBytes);
     writeMessage(message, writer.bytes, at);
   }
 
   /** After a leader's message that brings the other node to its term: see redirect-address.ts. */
-  sendAddress(to: Member, group: GroupId, term: number): void {
+  sendAddress(to: Member, group: GroupId, term: number, waitMs = 0): void {
     if (this.#advertised === null) return;
     const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.PROGRESS, group };
-    this.send(to, head, encodeLeaderAddress(term, this.#advertised));
+    this.send(to, head, encodeLeaderAddress(term, this.#advertised), waitMs);
   }
 
-  send(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {
+  send(to: Member, head: MessageHead, parts: readonly Uint8Array[], waitMs = 0): void {
     let bytes = 0;
     for (const part of parts) bytes += part.length;
-    this.#writerFor(to, bytes, false).addMessage(head, parts);
+    this.#writerFor(to, bytes, false, waitMs).addMessage(head, parts);
   }
 
   /** Like `send`, for a message that is worth no frame of its own. It is lost if none follows. */
   sendWithNext(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {
-    const outgoing = this.#find(to, false);
-    const mayWait = !outgoing.isOpen || outgoing.waitingBytes > 0;
-    let bytes = outgoing.waitingBytes;
-    for (const part of parts) bytes += part.length;
-    this.send(to, head, parts);
-    if (mayWait && bytes < WAITING_BYTES_MAX) outgoing.waitingBytes = bytes;
+    this.send(to, head, parts, IDLE_MS);
   }
 
   /** Its open frame has space for one more message with a body of `bytes`. */
-  #writerFor(to: Member, bytes: number, isExpress: boolean): PeerFrameWriter {
+  #writerFor(to: Member, bytes: number, isExpress: boolean, waitMs: number): PeerFrameWriter {
     const outgoing = this.#find(to, isExpress);
-    if (outgoing.waitingBytes > 0) {
-      outgoing.waitingBytes = 0;
-      outgoing.writer.setFlags(this.catalogFlags);
-    }
+    if (outgoing.isOpen && outgoing.waitMs > 0) outgoing.writer.setFlags(this.catalogFlags);
     if (outgoing.isOpen && outgoing.writer.wouldExceed(bytes)) this.#finish(outgoing);
     if (!outgoing.isOpen) {
       const flags = this.catalogFlags | (isExpress ? EXPRESS : 0);
       outgoing.writer.begin(outgoing.address, flags);
       outgoing.isOpen = true;
+      outgoing.waitMs = waitMs;
+      outgoing.waitingBytes = 0;
     }
+    outgoing.waitingBytes += bytes;
+    if (outgoing.waitingBytes >= WAITING_BYTES_MAX) outgoing.waitMs = 0;
+    else if (waitMs < outgoing.waitMs) outgoing.waitMs = waitMs;
     return outgoing.writer;
   }
 
@@ -151,16 +161,25 @@ export class Peers {
 
   /** Runs every turn, so it avoids copying the list. */
   flush(now: Millis): void {
+    this.deadline = NEVER;
     for (let at = 0; at < this.#outgoing.length; at++) {
       const outgoing = this.#outgoing[at]!;
-      if (outgoing.isOpen && outgoing.waitingBytes === 0) {
+      const dueAt =
+        outgoing.isOpen && outgoing.waitMs < IDLE_MS ? outgoing.sentAt + outgoing.waitMs : NEVER;
+      if (now >= dueAt) {
         outgoing.crowdedMs = Math.max(0, outgoing.crowdedMs - (now - outgoing.sentAt));
         outgoing.sentAt = now;
         this.#finish(outgoing);
-      } else if (now - outgoing.sentAt >= IDLE_MS) {
-        this.#outgoing.splice(at--, 1);
-      }
+      } else if (now - outgoing.sentAt >= IDLE_MS) this.#outgoing.splice(at--, 1);
+      else if (dueAt < this.deadline) this.deadline = dueAt;
     }
+  }
+
+  /** Like `flush`, but the frames do not wait for the end of the turn. */
+  flushEarly(now: Millis): void {
+    const before = this.framesSent;
+    this.flush(now);
+    if (this.framesSent > before) this.#net.sendNow?.();
   }
 
   #finish(outgoing: Outgoing): void {
@@ -196,6 +215,7 @@ export class Peers {
       writer,
       isExpress,
       isOpen: false,
+      waitMs: 0,
       waitingBytes: 0,
       crowdedMs: 0,
       sentAt,

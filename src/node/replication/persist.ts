@@ -15,16 +15,22 @@ import { wal } from '../../core/wal/step.ts';
 import { failNode, findGroup, requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { noteAppend, noteDurable } from '../metrics/stages.ts';
+import { sendEarly } from './few-writers.ts';
 import { stepRaft } from './step-raft.ts';
 import { awaitFlush, judgeFlush } from './sync-in-turn.ts';
 import type { ReplicationView, WalStepView } from './view.ts';
 
 export function persistRecords(node: ReplicationView): void {
+  const { fewWriters } = node;
+  if (fewWriters.sendsEarly || fewWriters.isInvited) sendEarly(node);
   // A completed sync may win an election, and the new leader's no-op is another record.
   while (node.records.length > 0) {
     appendRecords(node);
     if (node.walEvents.length > 0) stepWaitingWal(node);
   }
+  if (fewWriters.isInvited) sendEarly(node);
+  fewWriters.sendsEarly = false;
+  fewWriters.isInvited = false;
 }
 
 function appendRecords(node: ReplicationView): void {

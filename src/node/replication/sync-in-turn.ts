@@ -1,9 +1,11 @@
 /**
  * Lets a sole voter wait for a flush inside the turn, which then also applies and answers its writes.
+ * A follower that its leader has invited does the same, and acknowledges in that turn (few-writers.ts).
  * That saves a turn and a wake-up. But the node does nothing else meanwhile, so it waits only after
  * `calmFlushesMin` *calm* flushes in a row. A flush is calm if all of these hold:
  *
- * 1. This node is the only voter of all its groups, so no election depends on its heartbeats.
+ * 1. This node is the only voter of all its groups, so no election depends on its heartbeats. Or it
+ *    is a follower of the only group, and no client is connected to it.
  * 2. The last few syncs were quick on average, and the previous one was recent and not slow. So a slow
  *    sync ends the waiting, and only syncs outside the turn can start it again. A node that rarely
  *    writes never waits.
@@ -18,6 +20,7 @@
 import type { DiskCompletion, DiskFile, DiskSubmission } from '../../core/disk.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { BlockingDiskPort } from '../../ports/disk.ts';
+import { totalReads } from '../common.ts';
 import type { WalStepView } from './view.ts';
 
 /** A job queue's producer and worker have about 100 writes open, on three connections. */
@@ -62,7 +65,8 @@ export function newSyncInTurn(disk: BlockingDiskPort | null): SyncInTurn | null 
  */
 export function judgeFlush(node: WalStepView, submissions: readonly DiskSubmission[]): boolean {
   const state = node.syncInTurn!;
-  if (!isSoleVoter(node)) {
+  const isAlone = isSoleVoter(node);
+  if (!isAlone && !isIdleFollower(node)) {
     state.calmFlushes = 0;
     return false;
   }
@@ -79,7 +83,10 @@ export function judgeFlush(node: WalStepView, submissions: readonly DiskSubmissi
   state.calmFlushes = isSmall && isQuick && hasFewWrites(node, state) ? state.calmFlushes + 1 : 0;
   if (state.calmFlushes < calmFlushesMin) return false;
   // Counting the reader's replies has a cost, so it comes last.
-  state.calmFlushes = countReads(node, state) === 0 ? calmFlushesMin : 0;
+  const before = state.reads;
+  state.reads = isAlone ? totalReads(node) : before;
+  state.calmFlushes = state.reads === before ? calmFlushesMin : 0;
+  if (!isAlone && !node.fewWriters.isInvited) return false;
   return state.calmFlushes > 0 && submissions.length === 1 && queue.length === 0;
 }
 
@@ -104,6 +111,9 @@ function isSoleVoter({ groups, config }: WalStepView): boolean {
   }
   return groups.length > 0;
 }
+
+const isIdleFollower = ({ groups, connections }: WalStepView): boolean =>
+  groups.length === 1 && groups[0]!.raft.role === 'follower' && connections.count === 0;
 
 /** Adds the last sync to the mean, so call it once for each flush. */
 function isDiskQuick({ config }: WalStepView, state: SyncInTurn): boolean {
@@ -133,13 +143,4 @@ function hasFewWrites({ awake, connections }: WalStepView, { writerIds }: SyncIn
     }
   }
   return true;
-}
-
-/** Returns 0 if no client of this node or of a learner has read since the last call. */
-function countReads({ connections, counters, groups }: WalStepView, state: SyncInTurn): number {
-  const before = state.reads;
-  connections.loans.count();
-  state.reads = counters.gets;
-  for (const group of groups) state.reads += group.counters.reads;
-  return state.reads - before;
 }

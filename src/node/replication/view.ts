@@ -9,6 +9,7 @@ import type { CommonView, PhaseView, SharedFields } from '../common.ts';
 import type { TimingView } from '../metrics/view.ts';
 import type { RequestsFields } from '../requests/view.ts';
 import type { DiskRouter } from './disk-router.ts';
+import type { FewWriters } from './few-writers.ts';
 import type { PeerLevels } from './peer-levels.ts';
 import type { Peers } from './peers.ts';
 import type { SyncInTurn } from './sync-in-turn.ts';
@@ -43,6 +44,7 @@ export interface ReplicationFields {
   lastTicket: Ticket;
   /** Null if no turn may wait for the disk. */
   readonly syncInTurn: SyncInTurn | null;
+  readonly fewWriters: FewWriters;
   readonly diskRouter: DiskRouter;
   /** How far the log was synced at its last record. A later sync marker promises nothing. */
   syncedEnd: Position;
@@ -60,13 +62,16 @@ export type LevelView = Pick<ReplicationFields, 'levels' | 'loggedRaise'> &
 /** What it takes to tell how old a replica's state may be (freshness.ts). */
 export type FreshnessView = Pick<SharedFields, 'awakeSince'> & CommonView;
 
+/** What it takes to choose the followers that get an entry at once (few-writers.ts). */
+export type FewWritersView = Pick<ReplicationFields, 'fewWriters' | 'peers'> & CommonView;
+
 /** What it takes to step Raft, and to send its messages (step-raft.ts). */
 export type RaftStepView = Pick<
   ReplicationFields,
-  'appendedBytes' | 'frame' | 'peers' | 'records' | 'reservedBytes'
+  'appendedBytes' | 'frame' | 'records' | 'reservedBytes'
 > &
   Pick<SharedFields, 'observer' | 'readerGuard'> &
-  CommonView;
+  FewWritersView;
 
 /** What it takes to step the WAL, and to tell Raft what is durable (persist.ts). */
 export type WalStepView = Pick<

@@ -112,6 +112,10 @@ export class NativeNet implements DaemonNet {
     this.peers.send(target, frame);
   }
 
+  sendNow(): void {
+    this.#poller.sendNow();
+  }
+
   sendGossip(target: NodeId, datagram: Uint8Array): void {
     const link = this.peers.find(target);
     if (link !== undefined) this.gossip.send(link, datagram);

@@ -258,6 +258,11 @@ export class NativePoller implements Output {
     return this.#handle;
   }
 
+  /** In the middle of a turn. The records of this exchange wait for its end (rule 2). */
+  sendNow(): void {
+    this.#exchange();
+  }
+
   hold(): void {
     this.#isFlushPlanned = true;
   }

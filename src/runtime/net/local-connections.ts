@@ -106,6 +106,7 @@ export class LocalConnections {
     return {
       keepsBytes: net.keepsBytes,
       sendPeer: (target, frame) => net.sendPeer(target, frame),
+      sendNow: () => net.sendNow?.(),
       sendGossip: (target, datagram) => net.sendGossip(target, datagram),
       send: (id, bytes) => (id >= 0 ? net.send(id, bytes) : streams.get(id)?.reply(bytes)),
       unsentBytes: (id) => (id >= 0 ? net.unsentBytes(id) : (streams.get(id)?.unsentBytes ?? 0)),

@@ -123,6 +123,7 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         digest.note('peer', [target], [frame]);
         net.sendPeer(target, frame);
       },
+      sendNow: () => net.sendNow?.(),
       sendGossip(target, datagram) {
         digest.note('gossip', [target], [datagram]);
         net.sendGossip(target, datagram);
@@ -261,6 +262,7 @@ export class Journal {
         this.#drive(() => node.turn(now, wall, micros));
         this.#sink(writer.take());
       },
+      canWait: (completion) => node.canWait?.(completion) === true,
       deadline: () => node.deadline(),
     };
   }

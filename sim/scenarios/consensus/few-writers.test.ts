@@ -92,6 +92,30 @@ test('a spare follower has the last write one interval later, without another wr
   expect(scenario.replica(spare)!.raft.durableIndex).toBe(scenario.log(leader).lastIndex);
 });
 
+test('the end of a sync marker takes a turn, because no acknowledgement follows it', () => {
+  const { scenario, leader, calmDown } = start();
+  calmDown();
+  const { wal } = scenario.state(leader);
+  scenario.until(() => wal!.flushes[0]?.records.length === 0, { stepUs: 100 });
+  scenario.pass(1);
+  expect(wal!.flushes).toEqual([]);
+});
+
+test('a follower that alone has lost the leader, and lacks entries, deposes nobody', () => {
+  const { scenario, leader, write, ranked, calmDown } = start();
+  calmDown();
+  const { currentTerm } = scenario.leaderState()!;
+  const [quick, spare] = ranked();
+  scenario.cut(leader, spare!);
+  for (let time = 0; time < 20; time++) {
+    write();
+    scenario.pass(electionTimeoutMs / 4);
+    expect(scenario.replica(quick!)!.raft.hurriesUntil).toBe(0);
+  }
+  expect(scenario.replica(spare!)!.raft.leaderMember).toBeNull();
+  expect([scenario.leader(), scenario.leaderState()!.currentTerm]).toEqual([leader, currentTerm]);
+});
+
 test('an acknowledged write outlasts a power loss of all nodes, and the loss of the leader', () => {
   const { scenario, leader, followers, writer, ranked, calmDown } = start();
   calmDown();

@@ -134,21 +134,23 @@ export function sendEarly({ awake, peers, now }: FewWritersView): void {
 }
 
 /**
- * Whether the disk's only operation is a flush of the log, whose end lets this node do nothing yet. A
+ * Whether the disk's only operation is a flush of new entries, whose end lets this node do nothing yet. A
  * follower's acknowledgement then causes the turn, or at the latest the next heartbeat.
  */
 export function letSyncWait(node: WalStepView): boolean {
   const { wal, diskRouter, housekeepingAt } = node;
   if (housekeepingAt === 0 || diskRouter.running !== 1) return false;
   if (wal!.flushes.length !== 1 || wal!.queue.length > 0) return false;
+  let hasEntries = false;
   for (const { raft, unsynced } of node.awake) {
     if (unsynced.tickets.length === 0) continue;
+    hasEntries = true;
     const { leading, commitIndex, durableIndex } = raft;
     if (leading === null || commitIndex > durableIndex) return false;
     if (unsynced.held.count + unsynced.marks.length > 0) return false;
     if (currentConfiguration(raft).voters.length === 1) return false;
     for (const { matchIndex } of leading.progress) if (matchIndex > commitIndex) return false;
   }
-  node.timings.syncedAt = node.timings.stopwatch?.() ?? 0;
-  return true;
+  if (hasEntries) node.timings.syncedAt = node.timings.stopwatch?.() ?? 0;
+  return hasEntries;
 }

@@ -82,7 +82,7 @@ export const COMMAND = {
   SHALLOW: 2048,
   /** It may store much more data than its words hold. */
   EXPANDS: 32,
-  /** Its work may be much more than its values' size. Its connection waits until it has run. */
+  /** Its work may be much more than its values' size. Its connection waits until it has run, unless `cost` says more. */
   SLOW: 8192,
 
   // How the client's node treats it.
@@ -192,6 +192,8 @@ export interface Native {
 
 export const NO_OPERAND = spanOf(new Uint8Array(0));
 
+type Cost = 'values' | 'cells' | 'copy' | 'documents' | 'page' | 'script' | 'square' | 'libraries';
+
 export type Reach = (args: Arguments) => number;
 
 /** How many cells (fields, elements or members) of a collection with `count` these words visit. */
@@ -287,10 +289,10 @@ const DEFAULT_TRAITS = {
     | 'indexes',
   /**
    * What its work grows with: the `values` of its keys, the `cells` of their collections, a `copy`
-   * of either, the JSON `documents` that it parses, a `page` of an index, or a `script`. The default
-   * follows from the row's group.
+   * of either, the JSON `documents` that it parses, a `page` of an index, or a `script`. A SLOW read may
+   * grow with the `square` of its values, or with the `libraries`. The default follows from the row's group.
    */
-  cost: 'values' as 'values' | 'cells' | 'copy' | 'documents' | 'page' | 'script',
+  cost: 'values' as Cost,
   /** With `cells`: how many of them it visits. Null: all, or with SHALLOW none. */
   portion: null as Portion | null,
   /** How a node finds the cold cells that it will read, so that it can fetch them first. */

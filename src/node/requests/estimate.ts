@@ -19,9 +19,11 @@ import {
   lastKey,
   someKey,
 } from '../../core/commands/row.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
 import { peekCollection } from '../../core/engine/collections/peek.ts';
 import { LARGE_BYTES } from '../../core/engine/table/large-keys.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/public.ts';
+import { LIBRARIES_RECORD, readList } from '../../core/features/scripts/public.ts';
 import {
   coversKey,
   type Definition,
@@ -34,7 +36,7 @@ import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
 import { hasTarget, isWriting, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
-import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { CATALOG, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { RecentCells } from './recent-cells.ts';
 import type { KeyName } from './recent-sizes.ts';
 import { ValueSizes } from './value-sizes.ts';
@@ -47,6 +49,14 @@ export const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
 /** The most short listings that a connection may have unanswered. It is low, because their keys may be long or expired. */
 const OPEN_LISTINGS_MAX = 8;
+/** The same for slow reads of small inputs, whose exact sizes are not known. */
+const OPEN_SLOW_READS_MAX = 32;
+/** The work of parsing or compressing one byte of a library. */
+const LIBRARY_BYTE_WORK = 8 * WORK.STEP;
+/** Adding up a longer list of libraries would itself take long. */
+const SUMMED_LIST_BYTES_MAX = 256;
+/** One step compares 32 pairs of bytes. */
+const PAIR_WORK = WORK.STEP / 32;
 
 /** The work of a command that spans keys, or is slow. Only a short SCAN and a SHALLOW one are likely cheap. */
 function spanningWork(
@@ -106,6 +116,8 @@ const WORK_MAX = 2 ** 28;
 const INDEXED_GROUPS = ['hash', 'json', 'generic'];
 
 const NO_BYTES = new Uint8Array(0);
+/** The size of a change of the libraries is noted under this name. */
+const LIBRARIES: KeyName = { source: NO_BYTES, at: 0, bytes: 0, database: CATALOG };
 
 /** The work of a request that the node answers itself. */
 export function localWork(node: RequestsView, requests: RequestLane, row: number): number {
@@ -159,13 +171,34 @@ export class Estimator {
     if (command.cost === 'script') return this.#scriptWork(node, command, args);
     if (command.cost === 'page') return this.#pageWork(node, args);
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW))
-      return spanningWork(node, command, args);
+      return this.#slowWork(node, command, args);
     let work = WORK.KEY;
     if (this.hasIndexes && hasFlag(command, COMMAND.WRITES))
       work += this.#keysIndexingWork(node, command, args);
     if (command.cost === 'cells') return work + this.#cellsWork(node, command, args);
     if (command.cost === 'documents') return work + this.#documentsWork(node, command, args);
     return work + this.#valuesWork(node, command, args);
+  }
+
+  #slowWork(node: RequestsView, command: Command, args: Arguments): number {
+    if (command.scope === 'libraries') this.sizes.noteValue(node, LIBRARIES, args.spanBytes);
+    let work: number;
+    if (command.cost === 'square') work = PAIR_WORK * this.#valuesWork(node, command, args) ** 2;
+    else if (command.cost === 'libraries') work = this.#librariesWork(node, args);
+    else return spanningWork(node, command, args);
+    const { openWorkMax } = node.config.limits;
+    return Math.ceil(Math.min(openWorkMax, Math.max(work, openWorkMax / OPEN_SLOW_READS_MAX)));
+  }
+
+  /** Each group has a copy of the libraries. The request that has paused a store may be loading one. */
+  #librariesWork(node: RequestsView, args: Arguments): number {
+    const store = node.groups[0]?.store;
+    if (store?.paused !== null || args.spanBytes > 2 * SHORT_PATTERN_BYTES) return WORK_MAX;
+    const list = readCatalog(store, LIBRARIES_RECORD)?.value ?? NO_BYTES;
+    if (list.length > SUMMED_LIST_BYTES_MAX) return WORK_MAX;
+    let bytes = this.sizes.sizeOf(node, LIBRARIES);
+    for (const { size } of readList(list).values()) bytes += size;
+    return LIBRARY_BYTE_WORK * bytes;
   }
 
   #keysIndexingWork(node: RequestsView, command: Command, args: Arguments): number {

@@ -148,5 +148,5 @@ const lcs: Run = (args, keys, out) => {
 // biome-ignore format: a table
 export const LCS_COMMANDS = commands('string', SINCE.commandWords, [
   ['LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]', -3, READS | SLOW, TWO_KEYS, lcs,
-    'Finds the longest common subsequence of two values'],
+    'Finds the longest common subsequence of two values', { cost: 'square' }],
 ]);

@@ -54,7 +54,7 @@ const call =
 /** It may compile for as long as a script runs, and other groups follow it in a second step. */
 const CHANGE = { cost: 'values', scope: 'libraries' } as const;
 const SHOWS_NAME = { ...CHANGE, audit: audited('functions', 2) } as const;
-const REPORT = { cost: 'values' } as const;
+const REPORT = { cost: 'libraries' } as const;
 const INTERNAL = COMMAND.ADMIN | SLOW;
 
 // biome-ignore format: a table

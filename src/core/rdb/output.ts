@@ -9,6 +9,7 @@ import { parseClampedI64 } from '../../base/text.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import type { Meter } from '../budget/meter.ts';
+import { type Span, viewOf } from '../commands/collection.ts';
 import { Crc64 } from './crc64.ts';
 import { PIECE_BYTES, PREFIX } from './format.ts';
 import { compress } from './lzf.ts';
@@ -22,6 +23,17 @@ const BITS = new DataView(new ArrayBuffer(8));
 
 /** At most one buffer of an output that has ended. Allocating one costs more than a small DUMP. */
 const spareBuffers: Uint8Array[] = [];
+
+/** A span spares a view, which costs more than writing a short string. */
+export type Text = Uint8Array | Span;
+
+function* pause(): Job {
+  yield;
+}
+
+/** A job that has ended, and so can be shared. */
+const ENDED = pause();
+ENDED.return();
 
 /** It gets the bytes [at, at + count), which are valid only during the call. */
 export type ChunkSink = (source: Uint8Array, at: number, count: number) => void;
@@ -91,23 +103,36 @@ export class RdbOutput {
     for (const at of [0, 4]) putU32BE(this.#buffer, this.#reserve(4), BITS.getUint32(at));
   }
 
-  /** It gives the caller a chance to pause. */
-  *string(bytes: Uint8Array): Job {
-    const { length } = bytes;
+  /** Run the job at once. It gives the caller a chance to pause. */
+  string(text: Text): Job {
+    if (text instanceof Uint8Array) return this.#string(text, 0, text.length);
+    return this.#string(text.source, text.at, text.bytes);
+  }
+
+  /** A new job would cost as much as a short string. */
+  #string(source: Uint8Array, at: number, bytes: number): Job {
     this.meter.spend(4 * WORK.CELL);
-    if (length > I32_TEXT_BYTES_MAX || !this.#putInteger(bytes)) {
-      const packed = length < COMPRESSED_BYTES_MIN ? bytes : yield* compress(bytes, this.meter);
-      // The two more fields take at most six bytes.
-      const stored = packed.length + 6 < length ? packed : bytes;
-      if (stored !== bytes) {
-        this.byte(PREFIX.LZF);
-        this.length(stored.length);
-      }
-      this.length(length);
-      for (let at = 0; at < stored.length; at += PIECE_BYTES) {
-        if (at > 0 && this.meter.isDue) yield;
-        this.bytes(stored.length <= PIECE_BYTES ? stored : stored.subarray(at, at + PIECE_BYTES));
-      }
+    if (bytes >= COMPRESSED_BYTES_MIN) return this.#longString(viewOf({ source, at, bytes }));
+    if (bytes > I32_TEXT_BYTES_MAX || !this.#putInteger(source, at, at + bytes)) {
+      this.length(bytes);
+      copyBytes(this.#buffer, this.#reserve(bytes), source, at, bytes);
+    }
+    return this.meter.isDue ? pause() : ENDED;
+  }
+
+  *#longString(bytes: Uint8Array): Job {
+    const { length } = bytes;
+    const packed = yield* compress(bytes, this.meter);
+    // The two more fields take at most six bytes.
+    const stored = packed.length + 6 < length ? packed : bytes;
+    if (stored !== bytes) {
+      this.byte(PREFIX.LZF);
+      this.length(stored.length);
+    }
+    this.length(length);
+    for (let at = 0; at < stored.length; at += PIECE_BYTES) {
+      if (at > 0 && this.meter.isDue) yield;
+      this.bytes(stored.length <= PIECE_BYTES ? stored : stored.subarray(at, at + PIECE_BYTES));
     }
     if (this.meter.isDue) yield;
   }
@@ -120,8 +145,8 @@ export class RdbOutput {
     spareBuffers[0] = this.#buffer;
   }
 
-  #putInteger(text: Uint8Array): boolean {
-    const value = parseClampedI64(text, 0, text.length) ?? Number.NaN;
+  #putInteger(text: Uint8Array, from: number, to: number): boolean {
+    const value = parseClampedI64(text, from, to) ?? Number.NaN;
     if ((value | 0) !== value) return false;
     if ((value << 24) >> 24 === value) {
       this.byte(PREFIX.I8);

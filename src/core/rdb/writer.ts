@@ -8,7 +8,7 @@ import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import { ENCODING, VERSION } from './format.ts';
 import { writeModuleValue } from './modules.ts';
-import type { RdbOutput } from './output.ts';
+import type { RdbOutput, Text } from './output.ts';
 import { Listpack } from './packed.ts';
 import type {
   Consumer,
@@ -59,13 +59,17 @@ export interface Stream extends Omit<Counters, 'kind'> {
   readonly idempotence?: Idempotence;
 }
 
+type WithTexts<Part> = {
+  [Name in Exclude<keyof Part, 'kind'>]: Part[Name] extends Uint8Array ? Text : Part[Name];
+};
+
 export type Value =
   | { readonly type: 'string'; readonly value: Uint8Array }
   | { readonly type: ModuleType; readonly id: bigint; readonly strings: Iterable<Uint8Array> }
-  | ({ readonly type: 'list' | 'set' } & Counted<Uint8Array>)
-  | ({ readonly type: 'zset' } & Counted<Omit<Scored, 'kind'>>)
+  | ({ readonly type: 'list' | 'set' } & Counted<Text>)
+  | ({ readonly type: 'zset' } & Counted<WithTexts<Scored>>)
   /** A null is not counted. It is a chance to pause while the source passes over expired fields. */
-  | ({ readonly type: 'hash'; readonly hasTimes: boolean } & Counted<Omit<Field, 'kind'> | null>)
+  | ({ readonly type: 'hash'; readonly hasTimes: boolean } & Counted<WithTexts<Field> | null>)
   | ({ readonly type: 'stream' } & Stream);
 
 /** Redis' defaults for a block of a stream. */

@@ -6,6 +6,7 @@ import {
   type Cells,
   type Collection,
   type Ranks,
+  type Span,
   TYPE,
   viewOf,
 } from '../../commands/collection.ts';
@@ -24,6 +25,9 @@ import {
   wordsOfEntry,
 } from '../streams/public.ts';
 import { memberOf, orderedOf, scoreIn } from '../zsets/public.ts';
+
+/** A cursor's own span may change while the writer pauses. */
+const kept = ({ source, at, bytes }: Span): Span => ({ source, at, bytes });
 
 /** `read` is called at each of these cells. */
 function each<Item>(cells: Cells, read: (rank: number) => Item, ranks?: Ranks): Counted<Item> {
@@ -70,8 +74,8 @@ export function storedValueOf(
   types: readonly DataType[],
 ): Value {
   const { cells, type } = collection;
-  if (type.code === TYPE.LIST) return { type: 'list', ...each(cells, () => viewOf(cells.value)) };
-  if (type.code === TYPE.SET) return { type: 'set', ...each(cells, () => viewOf(cells.key)) };
+  if (type.code === TYPE.LIST) return { type: 'list', ...each(cells, () => kept(cells.value)) };
+  if (type.code === TYPE.SET) return { type: 'set', ...each(cells, () => kept(cells.key)) };
   if (type.code === TYPE.STREAM) return streamOf(collection, state);
   if (type.code === TYPE.HASH) return hashOf(collection);
   const added = types.find(({ shape }) => shape === type);
@@ -79,7 +83,7 @@ export function storedValueOf(
     return { type: added.shape.name, id: added.payloadId, strings: piecesOf(added, collection) };
   }
   const ordered = orderedOf(collection);
-  const read = () => ({ member: viewOf(memberOf(ordered)), score: scoreIn(ordered.key) });
+  const read = () => ({ member: memberOf(ordered), score: scoreIn(ordered.key) });
   return { type: 'zset', ...each(ordered, read) };
 }
 
@@ -87,7 +91,7 @@ function hashOf({ cells, expiring }: Collection): Value {
   const { items } = each(cells, () => {
     if (expiring?.isExpired(cells.key)) return null;
     const expiresAtMs = expiring?.expiresAt(cells.key) ?? null;
-    return { name: viewOf(cells.key), value: viewOf(cells.value), expiresAtMs };
+    return { name: kept(cells.key), value: kept(cells.value), expiresAtMs };
   });
   const hasTimes = expiring?.hasDeadlines ?? false;
   return { type: 'hash', hasTimes, count: (expiring ?? cells).count, items };

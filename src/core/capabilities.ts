@@ -237,6 +237,8 @@ const FIRST_LEVELS = {
   largeValues: 9,
   /** Removals and searches in a collection do not count towards `request-memory`, and compare long elements by their CRC first. */
   leanRemovals: 9,
+  /** Changing or removing the expiry of a hash's field takes less time, and less of a script's fuel. */
+  leanFieldExpiry: 9,
 };
 
 /** The first feature level that has each capability. */

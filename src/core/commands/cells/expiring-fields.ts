@@ -52,10 +52,13 @@ export class ExpiringFields implements Fields {
   readonly #cells: Cells;
   readonly #deadlines: Cells;
   readonly #queue: Cells;
+  /** Older feature levels search for a deadline twice, and replace its cell. */
+  readonly #isLean: boolean;
   /** The number of expired fields, or null until they have been counted. */
   #expired: number | null = null;
 
-  constructor(sequences: readonly Cells[], times: Times) {
+  constructor(sequences: readonly Cells[], times: Times, isLean: boolean) {
+    this.#isLean = isLean;
     this.times = times;
     this.#cells = sequences[0]!;
     this.#deadlines = sequences[1]!;
@@ -141,15 +144,24 @@ export class ExpiringFields implements Fields {
 
   /** The field exists. A deadline that is not in the future removes it. */
   setDeadline(field: Span, deadline: number): void {
-    this.#dropDeadline(field);
+    const keepsCell = this.#isLean && deadline > this.times.logTime && deadline !== NO_DEADLINE;
+    const before = this.#dropDeadline(field, keepsCell);
     if (deadline <= this.times.logTime) {
       this.#cells.find(field);
       this.#cells.remove();
     } else if (deadline !== NO_DEADLINE) {
       const key = queueKey(deadline, field);
       this.#queue.add(key, EMPTY);
-      this.#deadlines.add(field, { source: key.source, at: 0, bytes: DEADLINE_BYTES });
+      const value = { source: key.source, at: 0, bytes: DEADLINE_BYTES };
+      if (keepsCell && before !== NO_DEADLINE) this.#deadlines.setValue(value);
+      else this.#deadlines.add(field, value);
     }
+  }
+
+  /** Removes the deadline of a field that exists. False: it had none. */
+  persist(field: Span): boolean {
+    if (!this.#isLean && this.deadlineOf(field) === NO_DEADLINE) return false;
+    return this.#dropDeadline(field) !== NO_DEADLINE;
   }
 
   /** The deadline of a time by the clocks. */
@@ -177,12 +189,12 @@ export class ExpiringFields implements Fields {
     return bytes;
   }
 
-  /** Returns the deadline that the field had. */
-  #dropDeadline(field: Span): number {
+  /** Returns the deadline that the field had. With `keepsCell`, the caller overwrites it in sequence 1. */
+  #dropDeadline(field: Span, keepsCell = false): number {
     const deadline = this.deadlineOf(field);
     if (deadline === NO_DEADLINE) return deadline;
     if (deadline < this.times.logTime) this.#expired = this.expiredCount - 1;
-    this.#deadlines.remove();
+    if (!keepsCell) this.#deadlines.remove();
     this.#queue.find(queueKey(deadline, field));
     this.#queue.remove();
     return deadline;

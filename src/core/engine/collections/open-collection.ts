@@ -110,7 +110,8 @@ export class OpenCollection implements Collection, Owner {
     this.#switchShape();
     for (const sequence of this.sequences.slice(1)) sequence.openSmall(EMPTY.source, 0, 0, 0);
     this.#space.countSequences(2);
-    this.expiring = new ExpiringFields(this.sequences, this.#space.times);
+    const { times, level } = this.#space;
+    this.expiring = new ExpiringFields(this.sequences, times, level >= SINCE.leanFieldExpiry);
     return this.expiring;
   }
 

@@ -114,11 +114,7 @@ function* hpersist(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   for (let word = 4; word < args.count; word++) {
     const field = args.span(word);
     if (!fields.find(field)) out.integer(FIELD.MISSING);
-    else if (fields.deadlineOf(field) === NO_DEADLINE) out.integer(FIELD.NO_DEADLINE);
-    else {
-      fields.setDeadline(field, NO_DEADLINE);
-      out.integer(FIELD.CHANGED);
-    }
+    else out.integer(fields.persist(field) ? FIELD.CHANGED : FIELD.NO_DEADLINE);
     if (keys.isDue) yield;
   }
   keys.nameEvents([HPERSIST]);

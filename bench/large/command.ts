@@ -13,7 +13,7 @@ const FLAGS = {
   memoryMib: flag.integer('the memory limit of each node', 1024, [512, 2 ** 20]),
   valueMib: flag.integer('load, latency: the size of each large string', 64, [1, 512]),
   listMib: flag.integer('load, latency: the size of the list', 2048, [1, 15_000]),
-  seconds: flag.integer('load, latency: the least duration of the load', 15, [1, 3600]),
+  seconds: flag.integer('load, latency: the least duration of the load', 30, [1, 3600]),
   bitmapMib: flag.integer('setbit: the size of the large bitmap', 128, [2, 512]),
   flips: flag.integer('setbit: the commands of a turn', 10_000, [1, 1_000_000]),
   jobs: flag.integer('lrem: the backlog, in jobs of 1 KiB', 300_000, [32_000, 16_000_000]),

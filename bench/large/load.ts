@@ -1,6 +1,7 @@
 /**
  * Four clients SET and GET large strings while one reads a long list whole, and another times small SETs.
- * Each repeats its commands until the list has been read once and the least duration has passed.
+ * Each repeats its commands until the duration has passed. For the part `load`, they also go on until the
+ * nodes have sent the list once. Nobody waits for Valkey's list, which takes many minutes beside this load.
  */
 import { randomBytes } from 'node:crypto';
 import { until } from '../../test/system/harness/cluster.ts';
@@ -30,6 +31,7 @@ import { arrayOf, bulkOf, CheckingClient } from './checking-client.ts';
 import { smallSetsBeside } from './small-sets.ts';
 
 interface Plan {
+  readonly only: readonly string[];
   readonly memoryMib: number;
   readonly valueMib: number;
   readonly listMib: number;
@@ -45,12 +47,13 @@ const WINDOWS = 65_536;
 const jobsOf = ({ listMib }: Plan): number => (listMib * MIB) / LIST_JOB_BYTES;
 const fillOf = (plan: Plan) => (it: Server) => fillList(it, jobsOf(plan) / JOBS_PER_COMMAND);
 
-async function runLoad(server: Server, plan: Plan) {
+async function runLoad(server: Server, plan: Plan, awaitsList: boolean) {
   const address = addressOf(server);
   const pool = randomBytes(plan.valueMib * MIB + WINDOWS);
   const [pairSeconds, listSeconds, errors]: [number[], number[], string[]] = [[], [], []];
   const endsAt = performance.now() + 1000 * plan.seconds;
-  const isOver = () => errors.length > 0 || (listSeconds.length > 0 && performance.now() > endsAt);
+  const isOver = () =>
+    errors.length > 0 || ((!awaitsList || listSeconds.length > 0) && performance.now() > endsAt);
   let values = 0;
   const setAndGet = (key: string) => async (client: CheckingClient) => {
     const value = pool.subarray(values++ % WINDOWS).subarray(0, plan.valueMib * MIB);
@@ -62,20 +65,24 @@ async function runLoad(server: Server, plan: Plan) {
       ['LRANGE', 'jobs', '0', '-1'],
       arrayOf(jobsOf(plan), (job) => numberedValue(job, LIST_JOB_BYTES)),
     );
-  const repeat = async (work: typeof readList, seconds: number[]) => {
-    using client = new CheckingClient(address);
+  let hasEnded = false;
+  const repeat = async (client: CheckingClient, work: typeof readList, seconds: number[]) => {
     try {
       while (!isOver()) seconds.push(await secondsOf(() => work(client)));
     } catch (error) {
-      errors.push(`${work === readList ? 'LRANGE' : 'SET or GET'}: ${error}`);
+      if (!hasEnded) errors.push(`${work === readList ? 'LRANGE' : 'SET or GET'}: ${error}`);
     }
   };
-  const sets = await smallSetsBeside(address, () =>
-    Promise.all([
-      repeat(readList, listSeconds),
-      ...Array.from({ length: WRITERS }, (_, at) => repeat(setAndGet(`large:${at}`), pairSeconds)),
-    ]),
-  );
+  const sets = await smallSetsBeside(address, async () => {
+    using reader = new CheckingClient(address);
+    void repeat(reader, readList, listSeconds);
+    const write = async (at: number) => {
+      using writer = new CheckingClient(address);
+      await repeat(writer, setAndGet(`large:${at}`), pairSeconds);
+    };
+    await Promise.all(Array.from({ length: WRITERS }, (_, at) => write(at)));
+    hasEnded = true;
+  });
   errors.push(...sets.errors);
   for (const error of new Set(errors)) say(error);
   return { pairSeconds, listSeconds, errors, millis: sets.millis };
@@ -99,7 +106,7 @@ export async function loadNodes(plan: Plan) {
   await dropCachedPages(filesOf(nodes));
   const coldShare = (await metricOf(nodes, 'apex_cold_bytes')) / (plan.listMib * MIB);
   const electionsBefore = await electionsOf(nodes);
-  const run = await runLoad(nodes, plan);
+  const run = await runLoad(nodes, plan, plan.only.includes('load'));
   const elections = (await electionsOf(nodes)) - electionsBefore;
   const peaksMib = nodes.pids.map((pid) => residentBytesMax(pid) / MIB);
   return { ...run, coldShare, elections, peaksMib };
@@ -124,19 +131,19 @@ async function loadValkey(plan: Plan): Promise<Run> {
     const isIdle = async () => (await info()).includes('aof_rewrite_in_progress:0');
     await until('Valkey has rewritten its log', PATIENCE_MS, isIdle);
   }
-  return await runLoad(valkey, plan);
+  return await runLoad(valkey, plan, false);
 }
 
 function addProgress(whose: string, run: Run, add: Add): void {
   add(`${whose}failed or wrong replies`, run.errors.length, { most: 0 });
   add(`${whose}pairs of SET and GET`, run.pairSeconds.length, { least: WRITERS });
   add(`${whose}seconds for a pair`, median(run.pairSeconds));
-  add(`${whose}seconds for the first read of the list`, run.listSeconds[0] ?? Number.NaN);
 }
 
 export function reportLoad({ memoryMib }: Plan, run: NodesRun, add: Add): void {
   add('share of the list on disk', run.coldShare);
   addProgress('', run, add);
+  add('seconds for the first read of the list', run.listSeconds[0] ?? Number.NaN);
   add('elections', run.elections, { most: 0 });
   for (const [at, peakMib] of run.peaksMib.entries())
     add(`peak MiB of ${at === 0 ? 'the leader' : `follower ${at}`}`, peakMib, { most: memoryMib });
@@ -146,8 +153,8 @@ const percentileOf = ({ millis }: Run, percent: number): number =>
   millis[Math.ceil((millis.length * percent) / 100) - 1]!;
 
 export async function compareLatency(plan: Plan, ours: Run, add: Add): Promise<void> {
+  addProgress('', ours, add);
   const theirs = await loadValkey(plan);
-  add('failed or wrong replies', ours.errors.length, { most: 0 });
   addProgress("Valkey's ", theirs, add);
   for (const percent of [50, 99, 100]) {
     add(`p${percent} ms of a small SET`, percentileOf(ours, percent));

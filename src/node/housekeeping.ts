@@ -109,7 +109,6 @@ export function nodeDeadline(node: NodeState): Millis {
 function servingDeadline(node: NodeState): number {
   let earliest = Math.min(
     node.timersAt,
-    node.peers?.deadline ?? NEVER,
     node.cache.dueAt,
     node.streamed.dueAt,
     node.connections.outlets.dueAt,
@@ -120,6 +119,7 @@ function servingDeadline(node: NodeState): number {
     node.postponedReads.queue.length > 0 && node.postponedReads.isDue ? node.now : NEVER,
     feedsDeadline(node),
   );
+  if (node.peers !== null) earliest = Math.min(earliest, node.peers.deadline);
   for (const route of node.routes)
     if (route.routing.queues.size > 0) earliest = Math.min(earliest, queuesDeadline(node, route));
   for (const { batch, proposals, effects, store, applyThrough } of node.awake) {

@@ -185,6 +185,7 @@ export class Loans {
   noteRound(id: ConnectionId): void {
     const connection = this.#connections.find(id);
     if (this.#options === null || !connection?.protocol.resp) return;
+    this.needsRounds = true;
     connection.borrower ??= new Borrower();
     if (!connection.borrower.wantsRounds) this.#setWantsRounds(connection.borrower, true);
   }

@@ -83,7 +83,7 @@ function followSource(node: DirectView): Group | null {
   direct.source = source;
   direct.usersRevision = logins.users.revision;
   loans.setRefusal(refusal);
-  loans.needsRounds = isOn && !usesLeases(group!) && node.now >= loans.roundsRestUntil;
+  loans.needsRounds &&= isOn && !usesLeases(group!) && node.now >= loans.roundsRestUntil;
   return isOn ? group : null;
 }
 

@@ -28,7 +28,10 @@ export const REST_MS = 1000;
 /** Returns whether the confirmation of the read's requester covers it, and uses it up for that read. */
 export function useConfirmation(group: Group, { requester, slot }: RoutedRequest): boolean {
   const confirmation = requester.confirmation!;
-  if (slot !== confirmation.next || slot >= confirmation.end) return false;
+  if (slot !== confirmation.next || slot >= confirmation.end) {
+    requester.confirmation = null;
+    return false;
+  }
   if (confirmation.term !== group.raft.currentTerm || group.rebuild !== null) return false;
   confirmation.next++;
   return true;

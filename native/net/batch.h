@@ -42,7 +42,8 @@ enum class RecordKind : uint8_t {
   reads_waiting = 15,
   // id; a: a reader::Reason; b: milliseconds that they have waited. Their `received` follows.
   reads_returned = 16,
-  // id; a: the term in which the bytes of the following `received` are confirmed; b: the stamp
+  // id; a: the term in which the bytes of the following `received` are confirmed; b: the stamp. It
+  // always follows a `reads_returned`, whose reason may then be `none`.
   reads_confirmed = 17,
   // a: the follower whose reads wait for a commit that it has not heard of
   commit_wanted = 20,

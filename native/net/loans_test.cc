@@ -108,6 +108,7 @@ struct Client : Caller {
     for (size_t at = 0; at < server.seen.size(); at++) {
       const Seen& one = server.seen[at];
       if (one.kind != RecordKind::reads_confirmed || one.id != id) continue;
+      CHECK(server.seen.at(at - 1).kind == RecordKind::reads_returned);
       CHECK(server.seen.at(at + 1).kind == RecordKind::received);
       return one.number;
     }

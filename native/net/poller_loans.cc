@@ -74,7 +74,7 @@ bool Poller::may_read_lent(Connection& connection) {
 bool Poller::serve(Connection& connection, reader::Bytes fresh) {
   const bool is_clogged = connection.unsent_bytes() > 0;
   const auto outcome = reader_->serve(*connection.loan, connection.held, fresh, is_clogged);
-  if (outcome.reason != reader::Reason::none) {
+  if (outcome.reason != reader::Reason::none || outcome.confirmation) {
     batch_.add(RecordKind::reads_returned, connection.id, static_cast<uint64_t>(outcome.reason),
                static_cast<uint64_t>(outcome.waited_ms));
   }

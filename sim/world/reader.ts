@@ -410,12 +410,12 @@ export class SimulatedReader implements ReaderPort {
   }
 
   #end(loan: Loan, reason: ReturnReason | null, isConfirmed = false): void {
-    const { clock, deliver, observer } = this.#options;
+    const { deliver, observer } = this.#options;
     const { connection, input, reads } = loan;
     this.#loans.delete(connection);
     this.#busy.delete(loan);
     if (reason !== null && reads.length > 0) {
-      const waitedMs = Math.floor((clock.monotonicUs() - reads[0]!.sinceUs) / 1_000);
+      const waitedMs = this.#waitedMs(reads[0]!);
       observer?.returned(reason);
       deliver({ kind: 'reads-returned', connection, reason, waitedMs });
     }
@@ -430,7 +430,12 @@ export class SimulatedReader implements ReaderPort {
     const round = this.#confirmed(number);
     answered?.({ connection, term, requests, confirmedIndex: round?.index ?? null });
     const stamp = Math.ceil(round?.stamp ?? 0);
-    this.#options.deliver({ kind: 'reads-confirmed', connection, term, stamp });
+    const waitedMs = this.#waitedMs(reads[0]!);
+    this.#options.deliver({ kind: 'reads-confirmed', connection, term, stamp, waitedMs });
+  }
+
+  #waitedMs({ sinceUs }: WaitingRead): number {
+    return Math.floor((this.#options.clock.monotonicUs() - sinceUs) / 1_000);
   }
 
   #deliverBytes(connection: ConnectionId, bytes: Uint8Array): void {

@@ -140,6 +140,7 @@ export type ReaderEvent =
       readonly term: number;
       /** The stamp of the round that has confirmed them, or 0 if a ticket has. */
       readonly stamp: number;
+      readonly waitedMs: number;
     };
 
 export type ReadCommand =

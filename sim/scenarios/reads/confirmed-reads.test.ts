@@ -64,15 +64,31 @@ describe.each(['leader', 'follower'] as const)('at a %s', (role) => {
     const { scenario, node, writer, client } = start(role);
     writer.ask('SET k old PX 100');
     scenario.pass(10);
-    const left = Number(writer.ask('PTTL k').slice(1));
+    const left = Number(writer.ask('PTTL k')[0]!.slice(1));
     for (const id of scenario.others(node)) scenario.stall(id);
-    const seen = Number(client.ask('PTTL k').slice(1));
+    const seen = Number(client.ask('PTTL k')[0]!.slice(1));
+    expect(left).toBeGreaterThan(50);
     expect(left - seen).toBeGreaterThanOrEqual(0);
     expect(left - seen).toBeLessThan(6);
     scenario.pass(100);
     expect(client.askWithin(READ, 10)).toEqual([]);
     for (const id of scenario.others(node)) scenario.resume(id);
     expect(client.texts(1)).toEqual([bulk('')]);
+    scenario.finish();
+  });
+
+  test('the slow log and the latencies have the time that a read has waited in the reader', () => {
+    const { scenario, node, client } = start(role);
+    client.ask('CONFIG RESETSTAT', 'SLOWLOG RESET');
+    scenario.pass(1);
+    for (const id of scenario.others(node)) scenario.pause(id);
+    expect(client.askWithin(READ, 30)).toEqual([]);
+    for (const id of scenario.others(node)) scenario.resume(id);
+    expect(client.texts(1)).toEqual([OLD]);
+    const [stats, slowLog] = client.ask('INFO commandstats', 'SLOWLOG GET');
+    const micros = /cmdstat_getrange:calls=1,usec=(\d+)/.exec(stats!)![1];
+    expect(Number(micros)).toBeGreaterThanOrEqual(29_000);
+    expect(slowLog).toMatch(/GETRANGE.*stage=read/s);
     scenario.finish();
   });
 

@@ -297,8 +297,8 @@ export class Connections {
     if (requests.reply[row] !== null) slots.reply[at] = requests.takeReply(row);
     slots.tag[at] = tag;
     connection.lastCommand = tag & TAG.NUMBER;
-    this.loans.note(connection, at);
     if ((tag & TAG.TRACED) !== 0) slots.trace[at] = requests.takeTrace(row);
+    this.loans.note(connection, at);
     if (slots.pending >= this.#limits.pipelineMax) this.flow.pause(connection);
     return slot;
   }

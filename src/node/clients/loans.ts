@@ -7,7 +7,8 @@
  *    The terms list the commands that its user may send.
  * 3. The connection must be *idle*: all its input is parsed and answered, and its entries are
  *    applied here. An UNCERTAIN write is answered, but may still come.
- * 4. A read that returns to the core keeps the time of its arrival, and so its deadline.
+ * 4. A read that returns to the core keeps the time of its arrival, for its latency and the slow log. One of
+ *    the reader's own commands also keeps its deadline.
  * 5. The reader sees that a collection is too large only after the read's round trip, and the core then
  *    makes another. So the next loans of that connection have only GET and MGET. If it has sent
  *    neither, it gets no loan for them meanwhile, and the node needs no permit for it.
@@ -156,10 +157,11 @@ export class Loans {
 
   /** Call it for each request that takes a turn. `at` is its place in the slots. */
   note(connection: Connection, at: number): void {
+    if (connection.borrower?.waitedMicros) addWait(connection, at);
     const bit = readersBit(connection, at);
     if (bit === 0) return;
     if (this.#options !== null) connection.borrower ??= new Borrower();
-    const { borrower, slots } = connection;
+    const { borrower } = connection;
     if (borrower === null) {
       this.turnReads[this.#refusal]!++;
       return;
@@ -170,7 +172,6 @@ export class Loans {
     else if (borrower.narrowLoans > 0 && (bit & STRING_BITS) === 0) reason = COLLECTION;
     this.turnReads[reason]!++;
     borrower.sent |= bit;
-    slots.since[at]! -= borrower.waitedMicros;
     const { wantsRounds, narrowLoans, sent } = borrower;
     const mayBorrow = wantsRounds || narrowLoans <= 1 || (sent & STRING_BITS) !== 0;
     if (mayBorrow !== borrower.mayBorrow) this.#setMayBorrow(borrower, mayBorrow);
@@ -315,6 +316,13 @@ export class Loans {
     last.lastCommand = NUMBERS[loan.command];
     last.database = loan.database;
   }
+}
+
+/** Rule 4. A write never waits in the reader. */
+function addWait({ borrower, slots }: Connection, at: number): void {
+  if (slots.isWrite(at)) return;
+  slots.since[at]! -= borrower!.waitedMicros;
+  if ((slots.tag[at]! & TAG.TRACED) !== 0) slots.trace[at]!.arrivedAt -= borrower!.waitedMicros;
 }
 
 /**

@@ -41,11 +41,13 @@ export function noteWaitingReads(
 /** Keeps the confirmation for the connection's next input. A revocation has forgotten its ticket's stamp. */
 export function noteConfirmedReads(
   { connections, direct }: DirectView,
-  { connection, term, stamp: ofRound }: Extract<ReaderEvent, { kind: 'reads-confirmed' }>,
+  { connection, term, stamp: ofRound, waitedMs }: Extract<ReaderEvent, { kind: 'reads-confirmed' }>,
 ): void {
   const borrower = connections.find(connection)?.borrower;
   const horizon = ofRound || direct.ticketStamp;
-  if (!borrower || horizon === 0) return;
+  if (!borrower) return;
+  borrower.waitedMicros = waitedMs * 1000;
+  if (horizon === 0) return;
   const stamp = ofRound > 0 ? ofRound - HORIZON_MARGIN_MS : horizon;
   borrower.confirmation = { term, stamp, horizon, next: 0, end: 0 };
 }

@@ -50,7 +50,10 @@ export const RECORD = {
   READS_WAITING: 15,
   /** id; a: the reason (reader.ts); b: milliseconds that they have waited. RECEIVED follows. */
   READS_RETURNED: 16,
-  /** id; a: the term in which the bytes of the following RECEIVED are confirmed; b: the stamp */
+  /**
+   * id; a: the term in which the bytes of the following RECEIVED are confirmed; b: the stamp. It always
+   * follows a READS_RETURNED, whose reason may then be 0.
+   */
   READS_CONFIRMED: 17,
   /** a: the follower whose reads wait for a commit that it has not heard of */
   COMMIT_WANTED: 20,

@@ -101,6 +101,8 @@ export class NativeReader implements ReaderPort {
   readonly #regionPlaces = new Array<Float64Array | null>(DATABASES).fill(null);
   #isOpen = false;
   #hasPermit = false;
+  /** The wait in the last record READS_RETURNED. */
+  #waitedMs = 0;
   #epoch = 0;
 
   constructor(options: NativeReaderOptions) {
@@ -214,13 +216,16 @@ export class NativeReader implements ReaderPort {
 
   /** The poller's record READS_RETURNED. */
   returned(connection: ConnectionId, reason: number, waitedMs: number): void {
+    this.#waitedMs = waitedMs;
+    if (reason === 0) return;
     const name = REASONS[reason - 1]!;
     this.#options.deliver({ kind: 'reads-returned', connection, reason: name, waitedMs });
   }
 
   /** The poller's record READS_CONFIRMED. */
   confirmed(connection: ConnectionId, term: number, stamp: number): void {
-    this.#options.deliver({ kind: 'reads-confirmed', connection, term, stamp });
+    const waitedMs = this.#waitedMs;
+    this.#options.deliver({ kind: 'reads-confirmed', connection, term, stamp, waitedMs });
   }
 
   /** The gate is closed, so the reader is outside. */

@@ -129,6 +129,26 @@ test('a confirmed read does not wait for the write of another connection', () =>
 });
 
 test.each([
+  ['a search', 'leader', [READ], 'FT.SEARCH index *'],
+  ['a read that will be forwarded', 'follower', [READ, 'SET k old'], READ],
+] as const)('%s could use no confirmation, and waits for none', (_, role, before, read) => {
+  const { scenario, client } = start(role);
+  let frames = 0;
+  scenario.world.net.drop(({ bytes }) => {
+    if (decodeConfirmFrame(bytes) !== null) frames++;
+    return false;
+  });
+  client.ask(READ);
+  expect(frames).toBeGreaterThan(0);
+  client.ask(...before);
+  scenario.pass(10);
+  frames = 0;
+  client.ask(read);
+  expect(frames).toBe(0);
+  scenario.finish();
+});
+
+test.each([
   ['a sole voter', 1, false],
   ['a leader with a lease', 3, true],
 ])('%s lends no connection for such reads', (_, nodes, readLeases) => {

@@ -220,7 +220,10 @@ export class Loans {
     const canRead = isPlain(connection);
     borrower.reason = canRead ? BUSY : MODE;
     borrower.waitedMicros = 0;
-    if (borrower.wantsRounds && !this.needsRounds) this.#setWantsRounds(borrower, false);
+    // The leader makes its own round for a forwarded read.
+    const isForwarded = this.#connections.flushedAt < connection.forwardsUntil;
+    if (borrower.wantsRounds && (isForwarded || !this.needsRounds))
+      this.#setWantsRounds(borrower, false);
     if (!borrower.mayBorrow && borrower.narrowLoans > 1) borrower.narrowLoans--;
     if (!canRead || !borrower.mayBorrow || !isIdle(connection, this.appliedIndex)) return;
     if (borrower.narrowLoans > 0 && --borrower.narrowLoans === 0) borrower.terms = null;

@@ -64,10 +64,8 @@ const { READS, BLOCKS, PAGED, CATALOG } = COMMAND;
 
 /** The names of the commands that are one read of the store, each between spaces. */
 export const READ_NAMES = ` ${[...BY_NAME.values()]
-  .filter(
-    ({ name, flags }) =>
-      (flags & (READS | BLOCKS | PAGED | CATALOG)) === READS && !name.includes('|'),
-  )
+  .filter(({ flags }) => (flags & (READS | BLOCKS | PAGED | CATALOG)) === READS)
+  .filter(({ name, isPostponable }) => !isPostponable && !name.includes('|'))
   .map(({ name }) => name)
   .join(' ')} `;
 

@@ -73,6 +73,24 @@ test('the scrub finds each damaged value, and the next snapshot no longer needs 
   scenario.finish();
 });
 
+test('a suspected file is checked before a sparse one is emptied', () => {
+  const { scenario, leader, redis } = withSnapshots(3);
+  const { values } = scenario.state(leader);
+  const { store } = scenario.replica(leader)!;
+  const replica = values.replicas.get(store)!;
+  damage(scenario, leader, TEXT);
+  for (let n = 1; n < JOBS / 2; n++) redis.ask(['LREM', 'queue', '1', jobOf(n)]);
+  const files = [...store.slab.cold.files.values()];
+  const sparse = files[0]!;
+  scenario.until(() => replica.sparseSince.has(sparse));
+  replica.sparseSince.set(sparse, Number.NEGATIVE_INFINITY);
+  replica.suspects.add(files.at(-1)!);
+  scenario.until(() => values.scrubFindings === 1, { stepUs: 100 });
+  expect(sparse.liveBytes).toBeGreaterThan(0);
+  scenario.until(() => sparse.liveBytes === 0 && values.repairs === 1);
+  scenario.finish();
+});
+
 test('an entry that meets a damaged value in a script waits for it, and takes effect once', () => {
   const { scenario, leader, redis } = withSnapshots(3);
   const follower = scenario.follower();

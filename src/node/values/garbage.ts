@@ -6,6 +6,7 @@
  * 2. A file that stays less than half live has its live values copied to the newest file. It is given
  *    some time first, because the head of a queue empties by itself. Values that have only returned to memory count as live.
  * 3. Otherwise the files are scrubbed in turn, slowly. repair.ts takes each damaged value that a sweep finds.
+ * 4. A file that is suspected of damage goes first, because a busy store may always have a sparse file.
  */
 import type { DiskCompletion } from '../../core/disk.ts';
 import { DAMAGED_MAX, noteDamage } from '../../core/engine/cold/damage.ts';
@@ -49,10 +50,12 @@ export function reviewFiles(node: ValuesView, group: Group, replica: Replica): v
   const live = idle.filter(({ liveBytes }) => liveBytes > 0);
   const sparse = longestSparse(node, replica, live);
   if (replica.isSweeping || group.rebuild !== null) return;
-  if (sparse !== null && hasRoomForValues(node) && !store.slab.cold.isChecking)
+  const hasRoom = 4 * store.slab.cold.damaged.size < DAMAGED_MAX;
+  const suspect = live.find((file) => hasRoom && replica.suspects.has(file)) ?? null;
+  if (suspect === null && sparse !== null && hasRoomForValues(node) && !store.slab.cold.isChecking)
     startTask(node, replica, sweep(node, replica, sparse, true));
   else {
-    const file = nextToScrub(node, replica, live);
+    const file = suspect ?? nextToScrub(node, replica, live);
     if (file !== null) startTask(node, replica, sweep(node, replica, file, false));
   }
 }
@@ -102,9 +105,7 @@ function longestSparse(node: ValuesView, replica: Replica, live: ValueFile[]): V
 }
 
 function nextToScrub(node: ValuesView, replica: Replica, live: ValueFile[]): ValueFile | null {
-  const hasRoom = 4 * replica.store.slab.cold.damaged.size < DAMAGED_MAX;
-  const suspect = live.find((file) => hasRoom && replica.suspects.has(file)) ?? null;
-  if (suspect !== null || node.now < replica.scrubAt) return suspect;
+  if (node.now < replica.scrubAt) return null;
   const later = live.filter(({ number }) => number > replica.scrubbed);
   const file = later.sort((left, right) => left.number - right.number)[0] ?? null;
   replica.scrubbed = file?.number ?? 0;

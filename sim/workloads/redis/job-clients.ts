@@ -19,6 +19,8 @@ export const [SCHEDULE, QUEUE, QUEUES] = ['{qs}:schedule', '{qs}:queue:due', '{q
 const JOBS_MAX = 60;
 /** These are shares of `redeliverMs`: 30 s by default, and less than a node waits for a push. */
 const [IDLE_SHARE, PUSH_SHARE] = [3, 2];
+/** A reset returns a job whose reply is younger than this share. */
+const YOUNG_SHARE = 2.5;
 /** Long enough for a return to commit. */
 const RETURN_US = 300_000;
 const LAST_ROUND = { ms: 7_000, stepUs: 50_000 };
@@ -167,23 +169,28 @@ export class ProxiedWorker extends JobClient {
           [...state.connections.all()].every(
             ({ address, receipts }) => address !== 'proxy' || receipts?.isWaiting !== true,
           );
+        // The clock of a suspended machine stands still, so its node may take the reply for young.
+        const youngUntil = (state?.now ?? 0) + YOUNG_SHARE * scenario.knobs.redeliverMs;
+        const seemsYoung = (): boolean => state!.now < youngUntil;
         this.#next = {
           isDue: () => this.isPast(readUs, IDLE_SHARE),
-          run: () => (isSettled() ? this.#reset(worker, node, key) : worker.disconnect()),
+          run: () =>
+            isSettled() ? this.#reset(worker, node, key, seemsYoung) : worker.disconnect(),
         };
       });
     });
   }
 
-  #reset(worker: Caller, node: NodeId, key: string): void {
+  #reset(worker: Caller, node: NodeId, key: string, seemsYoung: () => boolean): void {
     const { scenario } = this;
     this.#caller = this.open(node, 'watcher', (watcher) => {
       watcher.send(['LLEN', key], (before) => {
         worker.connection.close(true);
         if (textOf(before) !== '0') return watcher.disconnect();
-        const resetUs = scenario.nowUs();
+        const [resetUs, mayReturn] = [scenario.nowUs(), seemsYoung()];
         const judge = (after: RespReply): void => {
-          scenario.check(textOf(after) !== '1', "a proxy's reset has returned a job", 'delivery');
+          const isRight = mayReturn || textOf(after) !== '1';
+          scenario.check(isRight, "a proxy's reset has returned a job", 'delivery');
           watcher.disconnect();
         };
         this.#next = {

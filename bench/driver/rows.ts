@@ -3,7 +3,8 @@
  *
  * 1. A contestant starts before its first row and stops after its last. So rows that name the same
  *    contestant share its processes, its data and its compiled code.
- * 2. Every run has the load's own figures, and the CPU that the processes took meanwhile.
+ * 2. The sides warm up in turns, because a node that has been idle for some seconds is slower for a while.
+ * 3. Every run has the load's own figures, and the CPU that the processes took meanwhile.
  */
 import {
   type Comparison,
@@ -21,6 +22,10 @@ export type Sent = Figures & { readonly requests: number };
 
 /** A load that is ready to run against one server. */
 export interface Sender {
+  /** One step of the warm-up. It returns whether the server is warm. */
+  warm?(): Promise<boolean>;
+  /** Runs after the warm-up of all sides. */
+  begin?(): Promise<void>;
   /** Runs before each `send`, and is not measured. */
   prepare?(): Promise<unknown>;
   send(): Promise<Sent>;
@@ -29,7 +34,7 @@ export interface Sender {
 }
 
 /**
- * It may write what it will read, and warm the server up. Neither is measured. `cleanup` runs after
+ * It may write what it will read, which is not measured. `cleanup` runs after
  * the load's last run, before the server stops.
  */
 export type Load = (server: Server, cleanup: AsyncDisposableStack) => Sender | Promise<Sender>;
@@ -82,17 +87,28 @@ export async function measure<Result extends { readonly requests: number }>(
   };
 }
 
+type WarmSide = Side & { readonly sender?: Sender };
+
+async function warmUp(senders: readonly Sender[]): Promise<void> {
+  for (let isWarm = false; !isWarm;) {
+    isWarm = true;
+    for (const sender of senders) if ((await sender.warm?.()) === false) isWarm = false;
+  }
+  for (const sender of senders) await sender.begin?.();
+}
+
 async function warmSide(
   name: string,
   server: Server,
   load: Load,
   cleanup: AsyncDisposableStack,
-): Promise<Side> {
+): Promise<WarmSide> {
   if (server.kind === 'nodes') await server.findLeader();
   const orders = new Set([`${server.ports}`]);
   const sender = await load(server, cleanup);
   return {
     name,
+    sender,
     run: () => measure(server, sender).finally(() => orders.add(`${server.ports}`)),
     async finish(runs) {
       const totals = (await sender.finish?.(runs)) ?? {};
@@ -122,7 +138,7 @@ export async function measureRows(rows: readonly Row[], schedule: Schedule): Pro
       if (!running.has(entrant.boot)) running.set(entrant.boot, cleanup.use(await start(entrant)));
     }
     await using clients = new AsyncDisposableStack();
-    const sides = new Map<Entrant, Side>();
+    const sides = new Map<Entrant, WarmSide>();
     for (const entrant of entrants) {
       const { name, boot, load = row.load! } = entrant;
       const side = row.isCold
@@ -130,6 +146,7 @@ export async function measureRows(rows: readonly Row[], schedule: Schedule): Pro
         : warmSide(name, running.get(boot)!, load, clients);
       sides.set(entrant, await side);
     }
+    await warmUp([...sides.values()].flatMap(({ sender }) => sender ?? []));
     const pairs = row.pairs.map(
       ([above, below, limits = {}]) => [sides.get(above)!, sides.get(below)!, limits] as const,
     );

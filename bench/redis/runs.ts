@@ -80,13 +80,18 @@ export function timed(load: ValkeyLoad, { program, seconds, warmUp = 0 }: Timing
       sentRequests += sent.requests;
       return sent;
     };
-    const warmAt = performance.now() + 1000 * seconds;
-    let lacking = server.kind === 'nodes' ? warmUp : 0;
-    while (lacking > 0 || performance.now() < warmAt) {
-      lacking -= (await prepare().then(send)).requests;
-    }
-    const [metrics, allMetrics] = [await metricsOf(server), await allMetricsOf(server)];
-    sentRequests = 0;
+    let lackingMs = 1000 * seconds;
+    let [metrics, allMetrics] = ['', ''];
+    const warm = async () => {
+      const startedAt = performance.now();
+      await prepare().then(send);
+      lackingMs -= performance.now() - startedAt;
+      return lackingMs <= 0 && (server.kind !== 'nodes' || sentRequests >= warmUp);
+    };
+    const begin = async () => {
+      [metrics, allMetrics] = [await metricsOf(server), await allMetricsOf(server)];
+      sentRequests = 0;
+    };
     const finish = async () => {
       const after = await metricsOf(server);
       const share = directShareOf(metrics, after);
@@ -95,7 +100,7 @@ export function timed(load: ValkeyLoad, { program, seconds, warmUp = 0 }: Timing
       const counts = { ...countsOf(metrics, after, sentRequests), ...totals };
       return share === null ? counts : { ...counts, directPercent: 100 * share };
     };
-    return { prepare, send, finish };
+    return { warm, begin, prepare, send, finish };
   };
 }
 

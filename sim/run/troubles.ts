@@ -169,7 +169,7 @@ export const TROUBLES: readonly Trouble[] = [
     knobs: { healAfterMs: 1_000, probePeriodMs: 100 },
     aftermath: 16_000,
   },
-  // A node starts from a snapshot with stubs.
+  // A node starts from a snapshot with stubs, and with the sessions of clients that had not read their replies.
   {
     nodes: ONE,
     groups: ONE,
@@ -179,6 +179,7 @@ export const TROUBLES: readonly Trouble[] = [
       coldValueBytesMin: 8,
       snapshotSizes: { ...NODE_DEFAULTS.snapshotSizes, bufferBytesMax: 1_000, readBytesMax: 1_000 },
     },
+    clients: { sessionPermille: 1_000, dawdlePermille: 100, patienceMs: 10_000 },
     aftermath: 6_000,
   },
   // Writes meet the limit of the memory.

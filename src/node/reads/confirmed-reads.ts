@@ -53,8 +53,13 @@ export function noteSkippedRound(
   index: number,
 ): void {
   node.observer?.skippedRound?.(rows, index);
+  restAfterMany(node, group, rows.count);
+}
+
+/** Applies rule 5. */
+function restAfterMany(node: CommonView, group: Group, reads: number): void {
   const isWriting = lastIndex(group.raft.log) > group.store.appliedIndex;
-  if (rows.count < (isWriting ? MANY_READS_BESIDE_WRITES : MANY_READS)) return;
+  if (reads < (isWriting ? MANY_READS_BESIDE_WRITES : MANY_READS)) return;
   node.connections.loans.roundsRestUntil = node.now + REST_MS;
 }
 
@@ -71,7 +76,9 @@ export function leaveRoundsToReader(
   { count, requester }: Rows,
 ): void {
   const { loans } = node.connections;
-  if (hasSeveralGroups(node) || usesLeases(group) || node.now < loans.roundsRestUntil) return;
+  if (node.now < loans.roundsRestUntil || hasSeveralGroups(node) || usesLeases(group)) return;
+  restAfterMany(node, group, count);
+  if (node.now < loans.roundsRestUntil) return;
   for (let row = 0; row < count; row++) {
     const it = requester[row]!;
     if (row > 0 && it === requester[row - 1]) continue;

@@ -170,6 +170,7 @@ export const drawFewWriters = (stream: Stream) => ({
   fewWritesMax: stream.pick([0, 2, NODE_DEFAULTS.fewWritesMax, 64]),
   spareMs: stream.pick([2, NODE_DEFAULTS.spareMs, 30]),
   ...stream.pick([{}, { quickCommitMs: 20 }, { quickCommitMs: 50 }]),
+  lateCommitMs: stream.pick([NODE_DEFAULTS.lateCommitMs, 30]),
 });
 
 /** The smallest budget is two or three keys, so most entries and transactions take several turns. */

@@ -115,6 +115,8 @@ export interface NodeConfig extends RaftTuning {
   /** With so few open writes, spare followers get a frame at this interval (replication/few-writers.ts). */
   readonly fewWritesMax: number;
   readonly spareMs: number;
+  /** They get it at once when a write has waited this long for its commit. */
+  readonly lateCommitMs: number;
   /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
@@ -249,7 +251,8 @@ export const NODE_DEFAULTS = {
   calmFlushesMin: 16,
   quickSyncMicros: 2000,
   fewWritesMax: 8,
-  spareMs: 5,
+  spareMs: 15,
+  lateCommitMs: 5,
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,

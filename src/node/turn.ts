@@ -45,6 +45,7 @@ import { forgetWriters, throttleWriters } from './proposals/throttle.ts';
 import { servePubSub } from './pubsub/step.ts';
 import { serveRedelivery } from './redelivery/step.ts';
 import { restIdleGroups, wakeDueGroups } from './replicas/sleep.ts';
+import { watchCommits } from './replication/few-writers.ts';
 import { detectPause } from './replication/freshness.ts';
 import { persistRecords } from './replication/persist.ts';
 import { sendReplies } from './requests/replies.ts';
@@ -149,6 +150,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (node.usesWatch) serveWatchers(node); // send changes to watchers, and invalidations to caches
   if (node.usesPubSub) servePubSub(node); // send messages to subscribers, and their counts to peers
   if (node.effects.isReporting) reportProgress(node); // which effects of scripts are still to come
+  if (node.fewWriters.isOn) watchCommits(node); // when the spare followers are needed
   node.peers?.flush(node.now); // send one frame per peer
 
   // Rest.

@@ -10,7 +10,8 @@ import type { NodeKnobs } from '../../run/config.ts';
 import { startSyncingInTurn } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 
-const { calmFlushesMin, electionTimeoutMs, fewWritesMax, heartbeatMs, spareMs } = NODE_DEFAULTS;
+const { calmFlushesMin, electionTimeoutMs, fewWritesMax, heartbeatMs, lateCommitMs, spareMs } =
+  NODE_DEFAULTS;
 const OK = '+OK\r\n';
 const WRITES = 100;
 
@@ -168,14 +169,14 @@ test('with several groups a follower is spare too, but nobody syncs inside a tur
 });
 
 test.each(['stallDisk', 'pause', 'kill'] as const)(
-  'after "%s" of the quick follower, one write waits for at most an interval',
+  'after "%s" of the quick follower, one write waits, and not for the spare one\'s interval',
   (fault) => {
     const { scenario, write, count, ranked, calmDown } = start();
     calmDown();
     scenario[fault](ranked()[0]!, 1_000);
     const times: number[] = [];
     count(WRITES, () => times.push(write()));
-    expect(Math.max(...times)).toBeLessThan(spareMs + 1);
+    expect(Math.max(...times)).toBeLessThan(lateCommitMs + 1);
     expect(times.filter((ms) => ms > 1).length).toBeLessThanOrEqual(1);
   },
 );
@@ -189,7 +190,7 @@ test('a quick follower whose disk has become slow stays spare', () => {
   count(WRITES, () => expect(write()).toBeLessThan(1));
 });
 
-test.each([0, spareMs + 1])(
+test.each([0, lateCommitMs + 1])(
   'disks of all followers that stall %i ms apart cause no election, and hold up no read',
   (apartMs) => {
     const { scenario, leader, timeOf, writer, count, ranked, calmDown } = start();

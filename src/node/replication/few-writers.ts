@@ -6,8 +6,8 @@
  * 2. A follower is *spare* for an entry if it is a learner, or if enough voters have acknowledged more
  *    than it has, or the same earlier. The other followers are *quick*. A spare one's frames leave
  *    `spareMs` apart, which to Raft is only a slow link. Heartbeats and all other messages never wait.
- * 3. So a quick follower that is slow or stalled delays commits until the next frame of a spare one.
- *    That one is then ahead, and they have changed places.
+ * 3. They leave at once when a write has waited `lateCommitMs`. So a quick follower that is slow or stalled
+ *    delays commits by at most that. The spare one is then ahead, and they have changed places.
  * 4. A follower whose clients wait for entries is never spare.
  * 5. The leader *invites* a quick follower to sync inside its turn (sync-in-turn.ts), unless clients
  *    read. The voters that cannot be waiting for their disks must remain a quorum, so stalled disks
@@ -17,7 +17,7 @@
  * 7. The end of the leader's own sync takes no turn while it would change nothing.
  */
 
-import type { NodeId } from '../../base/units.ts';
+import { NEVER, type NodeId } from '../../base/units.ts';
 import { isJoint, isVoter } from '../../core/members.ts';
 import type { Append } from '../../core/raft/message.ts';
 import { findProgress } from '../../core/raft/progress.ts';
@@ -29,7 +29,7 @@ import type { FewWritersView, WalStepView } from './view.ts';
 
 /** A follower with listeners asks once in each election timeout, and counts as serving for this many. */
 const SERVING_TIMEOUTS = 3;
-/** After a read, nobody is invited for this many times `spareMs`. */
+/** After a read, nobody is invited for this many times `lateCommitMs`. */
 const READING_PERIODS = 4;
 /** A voter that has been silent for this many heartbeats may be down. */
 const SILENT_HEARTBEATS = 2;
@@ -84,6 +84,14 @@ export function sendNewEntry(node: FewWritersView, { id, raft }: Group, append: 
   peers!.invite(append.to);
 }
 
+/** Applies rule 3. Call it before the turn's frames leave. */
+export function watchCommits({ awake, peers, config }: FewWritersView): void {
+  let since: number = NEVER;
+  for (const { proposals } of awake)
+    if (proposals.waiting.length > 0) since = Math.min(since, proposals.waiting[0]!.since);
+  peers!.lateAt = since + config.lateCommitMs;
+}
+
 function isSpare(raft: RaftState, progress: Progress): boolean {
   const configuration = currentConfiguration(raft);
   if (progress.mode !== 'replicate' || isJoint(configuration)) return false;
@@ -118,9 +126,9 @@ function isReading(node: FewWritersView): boolean {
   const { fewWriters: few, now, config } = node;
   if (now >= few.countReadsAt) {
     const reads = totalReads(node);
-    if (reads !== few.reads) few.readingUntil = now + READING_PERIODS * config.spareMs;
+    if (reads !== few.reads) few.readingUntil = now + READING_PERIODS * config.lateCommitMs;
     few.reads = reads;
-    few.countReadsAt = now + config.spareMs;
+    few.countReadsAt = now + config.lateCommitMs;
   }
   return now < few.readingUntil;
 }

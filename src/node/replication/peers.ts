@@ -75,6 +75,8 @@ export class Peers {
   framesSent = 0;
   /** When the first of the frames is due that the last `flush` has left open. */
   deadline: number = NEVER;
+  /** From then on no append waits, because a commit is late (few-writers.ts). */
+  lateAt: number = NEVER;
 
   constructor(net: NetPort, self: Member, advertised: string | null) {
     this.#net = net;
@@ -164,8 +166,8 @@ export class Peers {
     this.deadline = NEVER;
     for (let at = 0; at < this.#outgoing.length; at++) {
       const outgoing = this.#outgoing[at]!;
-      const dueAt =
-        outgoing.isOpen && outgoing.waitMs < IDLE_MS ? outgoing.sentAt + outgoing.waitMs : NEVER;
+      const isWanted = outgoing.isOpen && outgoing.waitMs < IDLE_MS;
+      const dueAt = isWanted ? Math.min(outgoing.sentAt + outgoing.waitMs, this.lateAt) : NEVER;
       if (now >= dueAt) {
         outgoing.crowdedMs = Math.max(0, outgoing.crowdedMs - (now - outgoing.sentAt));
         outgoing.sentAt = now;

@@ -6,8 +6,8 @@
  * 2. A follower is *spare* for an entry if it is a learner, or if enough voters have acknowledged more
  *    than it has, or the same earlier. The other followers are *quick*. A spare one's frames leave
  *    `spareMs` apart, which to Raft is only a slow link. Heartbeats and all other messages never wait.
- * 3. They leave at once when a write has waited `lateCommitMs`. So a quick follower that is slow or stalled
- *    delays commits by at most that. The spare one is then ahead, and they have changed places.
+ * 3. They leave at once when a client's write has waited `lateCommitMs` for a quick follower that is slow
+ *    or stalled. The spare one is then ahead, and they have changed places.
  * 4. A follower whose clients wait for entries is never spare.
  * 5. The leader *invites* a quick follower to sync inside its turn (sync-in-turn.ts), unless clients
  *    read. The voters that cannot be waiting for their disks must remain a quorum, so stalled disks

@@ -8,13 +8,14 @@
  *    checks the timeouts.
  * 4. A leader remembers a forwarding stream while its sender uses it. Otherwise it waits forever
  *    for batches that it has already answered.
- * 5. A Redis client is blocked only while it waits for a reply.
+ * 5. A Redis client is blocked only while it waits for a reply, or while flow control holds it.
  * 6. A blocking command may wait for ever (waiters.ts). The requests that are made for it may not.
  * 7. So may a postponed search, which waits for its turn. Rule 3 bounds each of its attempts.
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
+import { PRESSURE } from '../../../src/node/clients/intake.ts';
 import type { Requester } from '../../../src/node/clients/requester.ts';
 import { findGroup } from '../../../src/node/common.ts';
 import { DOUBT_TIMEOUTS } from '../../../src/node/forwarding/in-doubt.ts';
@@ -53,7 +54,8 @@ export function checkRequestsTracked({
       if (slots.isOpen(slot) && !isWaiting(protocol, slot)) open++;
     }
     if (slots.pending > 0 || isClosing || protocol.mode !== 'resp') continue;
-    if (protocol.resp!.flow === 'answered' && (unsent > 0 || isThrottled)) continue;
+    const mustWait = unsent > 0 || isThrottled || connections.intake.pressure === PRESSURE.ALL_WAIT;
+    if (protocol.resp!.flow === 'answered' && mustWait) continue;
     if (protocol.resp!.flow === 'open' || connections.intake.hasQueue) continue;
     if (protocol.resp!.postponed !== null && connections.out.call.activity.pause.mode !== null)
       continue;

@@ -14,6 +14,7 @@ import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import type { GroupId, NodeId } from '../../src/base/units.ts';
 import { allMembers } from '../../src/core/members.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
+import type { Member } from '../../src/core/types.ts';
 import { checkLinearizable, type Limits } from '../check/linearizable/check.ts';
 import { storeModel } from '../check/linearizable/store.ts';
 import { DiskDamage } from '../faults/damage-faults.ts';
@@ -191,6 +192,9 @@ class Run {
     const count = stream.permille(300) ? members.length : stream.between(1, members.length);
     const voters = members.slice(0, count);
     const learners = members.slice(count);
+    // A real leader hands over before it gives up its vote, so the voters always have one that can lead.
+    const replicaAt = ({ id }: Member) => this.#scenario.replica(id, group);
+    if (voters.every((voter) => replicaAt(voter)?.raft.isQuarantined === true)) return false;
     this.#cluster.world.faults.count('reconfigure', leader.config.self.id);
     this.#cluster.admin(leader.config.self.id, { kind: 'reconfigure', group, voters, learners });
     if (stream.permille(400)) snapshotMidChange(this.#cluster, group);

@@ -112,6 +112,8 @@ export interface DenseConfig {
   /** Whether nothing is meant to disturb the cluster: no fault, no operator and no flood of clients. */
   readonly isCalm: boolean;
   readonly hasFinalScenarios: boolean;
+  /** Null: the seed draws whether it has values in pieces. */
+  readonly hasPieces: boolean | null;
   readonly damagesValues: boolean;
 }
 

@@ -80,6 +80,7 @@ export function drawDenseConfig(seed: string, streams: Streams, given: RunOverri
         (trouble.faults ?? trouble.disk ?? trouble.workloads) === undefined &&
         !workloads.includes('floods'),
       hasFinalScenarios,
+      hasPieces: trouble.hasPieces ?? null,
       damagesValues: !schedule.off.includes('decay'),
     },
     founders: trouble.founders ?? null,

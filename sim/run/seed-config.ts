@@ -58,7 +58,7 @@ export function configOfSeed(seed: string, isDense: boolean, overrides: RunOverr
 function withPieces(config: RunConfig, streams: Streams, overrides: RunOverrides): RunConfig {
   const { node, nemesis, dense } = config;
   const { hasPieces = false, off } = overrides.schedule;
-  const isDrawn = streams.stream('pieces').permille(PIECES_PERMILLE);
+  const isDrawn = dense?.hasPieces ?? streams.stream('pieces').permille(PIECES_PERMILLE);
   if (!hasPieces && !(isDrawn && node.settings.featureLevel >= SINCE.largeValues)) return config;
   const named = { ...node.settings.named, pieceThreshold: 64 };
   const isCalm = dense?.isCalm === true || overrides.faults !== null || off.includes('piece-crash');

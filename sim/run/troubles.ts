@@ -4,6 +4,7 @@
  *
  * Add a row when `--seeds` lists a probe that 100 seeds have missed.
  */
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { DiskKnobs } from '../world/config.ts';
 import type { NemesisConfig, NodeKnobs, WorkloadConfig } from './config.ts';
@@ -22,6 +23,8 @@ export interface Trouble {
   readonly settings?: Partial<NodeKnobs['settings']>;
   /** Values leave memory in every such seed, which therefore has the newest feature level. */
   readonly isCold?: true;
+  /** Every such seed has values in pieces, or none does. */
+  readonly hasPieces?: boolean;
   /** After the dense workloads, the faults go on for this many events beside a few slow clients. */
   readonly aftermath?: number;
   /** These replace the drawn workloads, and the pace of the slow clients. */
@@ -133,7 +136,16 @@ export const TROUBLES: readonly Trouble[] = [
     knobs: { positionsMs: 50 },
     aftermath: 6_000,
   },
-  { nodes: ONE, isCold: true, faults: { clockStepMs: 500 } },
+  // The clock steps, and streamed replies wait for slow readers.
+  {
+    nodes: ONE,
+    isCold: true,
+    hasPieces: true,
+    faults: { clockStepMs: 500 },
+    clients: { dawdlePermille: 0 },
+    knobs: { turnWorkMax: 6_000, limits: { ...NODE_DEFAULTS.limits, unsentBytesMax: 2_000 } },
+    aftermath: 4_000,
+  },
   { nodes: THREE, groups: ONE, workloads: ['registers'], hasFinalScenarios: true },
   { nodes: ONE },
   // Clients stop reading, and their replies exceed the limits of a turn, a connection and a node.
@@ -141,11 +153,13 @@ export const TROUBLES: readonly Trouble[] = [
     nodes: ONE,
     groups: ONE,
     workloads: ['registers', 'floods'],
+    hasPieces: false,
     clients: {
       dawdlePermille: 50,
       keys: 3,
       pipeline: 8,
       valueBytesMax: 40_000,
+      weights: [4, 0, 1, 0, 0, 0, 0],
       patienceMs: 10_000,
     },
     knobs: {
@@ -183,7 +197,12 @@ export const TROUBLES: readonly Trouble[] = [
     aftermath: 6_000,
   },
   // Writes meet the limit of the memory.
-  { nodes: [1, 1, 3], faults: { smallMemoryMs: 100 } },
+  {
+    nodes: [1, 1, 3],
+    faults: { smallMemoryMs: 20, graceMs: 20, healMs: 60 },
+    settings: { featureLevel: FEATURE_LEVEL_MAX },
+    knobs: { storeMemoryBytesMax: NODE_DEFAULTS.storeMemoryBytesMax },
+  },
   // A node whose disk takes no more values falls behind.
   {
     nodes: THREE,

@@ -5,6 +5,7 @@
  *
  * - "Has read before" and narrow loans only save work.
  * - A connection that has not logged in has no rights, so its terms list no command.
+ * - A read changes nothing for WATCH, because the store itself sees whether a missing key came and went.
  * - Only the modes `frames` and `resp` send the reader's commands.
  * - Unsent bytes do no harm, because the port keeps replies in order. No input arrives while a
  *   connection is paused or half-closed, and an idle closing one is closed instead of offered.
@@ -39,11 +40,6 @@ export const LOAN_MUTANTS: readonly Mutant[] = [
   mutant('LOAN1', 'a connection is lent inside MULTI', {
     file: LOANS,
     find: 'queue !== null || ',
-    replace: '',
-  }),
-  mutant('LOAN2', 'a connection is lent while it watches a missing key', {
-    file: LOANS,
-    find: 'watch !== null || ',
     replace: '',
   }),
   mutant('LOAN3', 'a subscriber’s connection is lent', {

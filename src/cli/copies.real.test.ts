@@ -217,12 +217,8 @@ const columns = [1, 3].flatMap((groups) =>
   ),
 );
 
-/** Five columns run at once, and each starts many clusters. The limit only catches hangs. */
-const COLUMN_MS_MAX = 360_000;
-
 test.concurrent.for(columns)(
   'each tool is right or refuses if its $side is $state ($groups groups)',
-  { timeout: COLUMN_MS_MAX },
   async (column, { expect, onTestFinished }) => {
     const sites: Site[] = [];
     const closeAll = async () => void (await Promise.all(sites.splice(0).map((it) => it.close())));

@@ -94,7 +94,11 @@ function readOf(state: StoreState, commands: readonly Uint8Array[], stampNow = 0
   const ordinals = new Uint32Array(commands.length);
   clearStoreOut(OUT);
   const batch = { bytes, used, count: commands.length, ordinals };
+  // A checker's read is no use of a key. Otherwise it would decide the order of eviction.
+  const { uses } = state.hooks;
+  Object.assign(state.hooks, { uses: null });
   machine.step(state, { kind: 'read', batch, times: timesAt(stampNow) }, NO_NOW, OUT);
+  Object.assign(state.hooks, { uses });
   return OUT.reads;
 }
 

@@ -95,7 +95,7 @@ export function drawDenseConfig(seed: string, streams: Streams, given: RunOverri
         ...net,
         clients: {
           ...clients,
-          windowBytes: [trouble.clients?.dawdlePermille === undefined ? 65_536 : 4_096],
+          windowBytes: [trouble.windowBytes ?? 65_536],
         },
       },
       disk: { ...disk, syncLatency, ...(isTroubled ? trouble.disk : {}) },

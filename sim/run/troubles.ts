@@ -25,6 +25,8 @@ export interface Trouble {
   readonly isCold?: true;
   /** Every such seed has values in pieces, or none does. */
   readonly hasPieces?: boolean;
+  /** What a client's socket takes before the client has read it. */
+  readonly windowBytes?: number;
   /** After the dense workloads, the faults go on for this many events beside a few slow clients. */
   readonly aftermath?: number;
   /** These replace the drawn workloads, and the pace of the slow clients. */
@@ -142,8 +144,8 @@ export const TROUBLES: readonly Trouble[] = [
     isCold: true,
     hasPieces: true,
     faults: { clockStepMs: 500 },
-    clients: { dawdlePermille: 0 },
-    knobs: { turnWorkMax: 6_000, limits: { ...NODE_DEFAULTS.limits, unsentBytesMax: 2_000 } },
+    windowBytes: 256,
+    knobs: { turnWorkMax: 6_000, limits: { ...NODE_DEFAULTS.limits, unsentBytesMax: 1_000 } },
     aftermath: 4_000,
   },
   { nodes: THREE, groups: ONE, workloads: ['registers'], hasFinalScenarios: true },
@@ -154,6 +156,7 @@ export const TROUBLES: readonly Trouble[] = [
     groups: ONE,
     workloads: ['registers', 'floods'],
     hasPieces: false,
+    windowBytes: 4_096,
     clients: {
       dawdlePermille: 50,
       keys: 3,
@@ -193,6 +196,7 @@ export const TROUBLES: readonly Trouble[] = [
       coldValueBytesMin: 8,
       snapshotSizes: { ...NODE_DEFAULTS.snapshotSizes, bufferBytesMax: 1_000, readBytesMax: 1_000 },
     },
+    windowBytes: 4_096,
     clients: { sessionPermille: 1_000, dawdlePermille: 100, patienceMs: 10_000 },
     aftermath: 6_000,
   },

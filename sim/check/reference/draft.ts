@@ -100,6 +100,11 @@ export class Draft {
     this.#now = now;
   }
 
+  /** From now on the store may have pages, whether or not this request commits. */
+  noteCollection(): void {
+    this.#before.keys.hasHadCollections = true;
+  }
+
   get isChanged(): boolean {
     return this.#changes.length > 0 || this.hasPublished || this.changedSettings !== null;
   }

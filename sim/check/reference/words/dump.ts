@@ -211,6 +211,8 @@ const restore: Run = (draft, key, timeWord, payload, ...rest) => {
   const read =
     partsOf(bytesOf(payload), draft.level < SINCE.redis8) ??
     fail('DUMP payload version or checksum are wrong');
+  // The store may have built pages before it finds the payload invalid or expired, and keeps the first of all pages.
+  draft.noteCollection();
   if (typeof read === 'string' || read.parts.length === 0) fail(BAD_FORMAT);
   if (read.parts.some((it) => 'id' in it && it.id === 0n)) fail(BAD_FORMAT);
   const { type } = read;

@@ -7,6 +7,7 @@
  * 3. A connection has at most one request beyond its limit on open work.
  * 4. A node does not sleep while it has work that has stopped at the budget.
  *
+ * A command inside a script cannot pause, so its slice may have a script's whole budget (ADR 0029).
  * A store whose state is replaced in the turn first ends its paused job, and is not judged.
  */
 
@@ -46,12 +47,14 @@ interface GroupSeen {
 export class TurnBudgetCheck {
   #groups = new Map<Group, GroupSeen>();
   #requests = 0;
+  #scripts = 0;
   /** The result rows that a paused job has carried into this turn. */
   #keptRows = 0;
 
   restarted(): void {
     this.#groups = new Map();
     this.#requests = 0;
+    this.#scripts = 0;
     this.#keptRows = 0;
   }
 
@@ -65,7 +68,10 @@ export class TurnBudgetCheck {
     const resultBytes = Math.max(largestOf(storeOut.reads), largestOf(storeOut.writes));
     const blocks = Math.max(entryBytes, resultBytes) / config.settings.named.pieceThreshold;
     const copies = COPIES_MAX * Math.max(VALUE_BYTES, entryBytes, resultBytes);
-    const slice = copies + BLOCK_WORK * Math.floor(blocks) + expired;
+    const scripts = node.effects.entry.counts.all;
+    const fuel = scripts > this.#scripts ? config.settings.scriptBudget : 0;
+    this.#scripts = scripts;
+    const slice = copies + BLOCK_WORK * Math.floor(blocks) + expired + fuel;
     const judge = (what: string, count: number, limit: number): void => {
       if (count > limit) violate('turn-budget', `node ${config.id} has ${count} ${what} in a turn`);
     };

@@ -115,7 +115,7 @@ export interface NodeConfig extends RaftTuning {
   /** With so few open writes, spare followers get a frame at this interval (replication/few-writers.ts). */
   readonly fewWritesMax: number;
   readonly spareMs: number;
-  /** They get it at once when a write has waited this long for its commit. */
+  /** Spare followers get their frame at once when a write has waited this long for its commit. */
   readonly lateCommitMs: number;
   /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;

@@ -56,7 +56,7 @@ export function noteSkippedRound(
   restAfterMany(node, group, rows.count);
 }
 
-/** Applies rule 5. */
+/** After a large batch of reads, the core makes the rounds itself for a while. */
 function restAfterMany(node: CommonView, group: Group, reads: number): void {
   const isWriting = lastIndex(group.raft.log) > group.store.appliedIndex;
   if (reads < (isWriting ? MANY_READS_BESIDE_WRITES : MANY_READS)) return;

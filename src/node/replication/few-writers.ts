@@ -6,7 +6,7 @@
  * 2. A follower is *spare* for an entry if it is a learner, or if enough voters have acknowledged more
  *    than it has, or the same earlier. The other followers are *quick*. A spare one's frames leave
  *    `spareMs` apart, which to Raft is only a slow link. Heartbeats and all other messages never wait.
- * 3. They leave at once when a client's write has waited `lateCommitMs` for a quick follower that is slow
+ * 3. Those frames leave at once when a client's write has waited `lateCommitMs` for a quick follower that is slow
  *    or stalled. The spare one is then ahead, and they have changed places.
  * 4. A follower whose clients wait for entries is never spare.
  * 5. The leader *invites* a quick follower to sync inside its turn (sync-in-turn.ts), unless clients
@@ -84,7 +84,7 @@ export function sendNewEntry(node: FewWritersView, { id, raft }: Group, append: 
   peers!.invite(append.to);
 }
 
-/** Applies rule 3. Call it before the turn's frames leave. */
+/** Tells the peers when the oldest open write becomes late. Call it before the turn's frames leave. */
 export function watchCommits({ awake, peers, config }: FewWritersView): void {
   let since: number = NEVER;
   for (const { proposals } of awake)

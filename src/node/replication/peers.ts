@@ -75,7 +75,7 @@ export class Peers {
   framesSent = 0;
   /** When the first of the frames is due that the last `flush` has left open. */
   deadline: number = NEVER;
-  /** From then on no append waits, because a commit is late (few-writers.ts). */
+  /** The time from which no append waits, because a commit is late (few-writers.ts). */
   lateAt: number = NEVER;
 
   constructor(net: NetPort, self: Member, advertised: string | null) {

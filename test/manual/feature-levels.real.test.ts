@@ -20,6 +20,7 @@ const FIRST_IN = [
   '2a6426e5',
   '0.7.0',
   '0.8.0',
+  '0.9.0',
 ];
 const FIRST_LEVEL =
   'GET, SET, DEL, APPEND and the integer counters, each with one key and no options. Compare-and-swap. Sessions.';

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { GROUP } from '../../src/core/apply/testing/fixture.ts';
 import { digestOf, newStore, readRecording, rowsUpTo } from './recording.ts';
 
-const RELEASED_LEVELS = [4, 5, 6, 7, 8];
+const RELEASED_LEVELS = [4, 5, 6, 7, 8, 9];
 
 const usesOf = (options: string, ...commands: string[]) =>
   options

@@ -15,6 +15,16 @@ import {
   wholePages,
 } from './directed-requests.ts';
 import {
+  changedLibrary,
+  exactExpiry,
+  inPieces,
+  leanRemovals,
+  lostValues,
+  oversizedDocuments,
+  stagedWords,
+  underCeilings,
+} from './level-9-requests.ts';
+import {
   digestOf,
   newStore,
   type Request,
@@ -107,5 +117,14 @@ writeRecording(level, {
     series('languages, synonyms and hybrid searches', {}, 1, fullerSearch),
     series('whole pages', {}, 1, wholePages),
     series('limits on memory', {}, 1, memoryLimits),
+    series('the hash of a new cluster', { hasOwnSecrets: true }, 1_000, calls),
+    series('values in pieces', {}, 1_500, inPieces),
+    series('staged words', {}, 1, stagedWords),
+    series('ceilings', {}, 1_000, underCeilings),
+    series('lost values', {}, 2, lostValues),
+    series('removals and searches in collections', {}, 1, leanRemovals),
+    series('oversized documents', {}, 1, oversizedDocuments),
+    series('EXPIRE with GT and LT', {}, 1, exactExpiry),
+    series('a function that changes its library', {}, 1, changedLibrary),
   ],
 });

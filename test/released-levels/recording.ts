@@ -7,11 +7,21 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import { STORE_SCRIPTS } from '../../sim/world/scripts.ts';
+import { concatBytes } from '../../src/base/bytes.ts';
 import { STORE_COMMANDS } from '../../src/core/apply/table.ts';
-import { bytesOf, GROUP, Replica, type Row } from '../../src/core/apply/testing/fixture.ts';
+import {
+  bytesOf,
+  commandsEntry,
+  GROUP,
+  Replica,
+  type Row,
+} from '../../src/core/apply/testing/fixture.ts';
+import { CEILINGS_BYTES, type Ceilings, encodeCeilings } from '../../src/core/ceilings.ts';
 import { COMMAND_FLAG } from '../../src/core/command.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { COMMAND, hasFlag } from '../../src/core/commands/row.ts';
+import { readEntryHeader, sealEntry } from '../../src/core/entry.ts';
+import { writeOrigins } from '../../src/core/forward/origins.ts';
 import { OPERATION, type Settings } from '../../src/core/types.ts';
 import { snowball } from '../../src/stemmers/snowball.ts';
 
@@ -28,6 +38,8 @@ export interface Request {
   readonly author?: string;
   /** Without an author: the key by which a pop asks the store to hold what it takes. */
   readonly ticket?: string;
+  /** The ceilings of the request's entry. */
+  readonly ceilings?: Ceilings;
 }
 
 /** The requests that one new store gets. */
@@ -76,6 +88,13 @@ export interface Outcome extends Row {
   readonly stateHash: string;
 }
 
+function withCeilings(plain: Uint8Array, ceilings: Ceilings): Uint8Array {
+  const entry = concatBytes([plain, new Uint8Array(CEILINGS_BYTES)]);
+  writeOrigins(entry, [], encodeCeilings(ceilings));
+  sealEntry(entry, readEntryHeader(plain, 0, plain.length)!);
+  return entry;
+}
+
 /** Returns a function that applies one request to a new store. */
 export function newStore(
   settings: Partial<Settings>,
@@ -89,7 +108,7 @@ export function newStore(
   };
   const scripts = { ...STORE_SCRIPTS, ran };
   const replica = Replica.formed(settings, { group, regionBytes, scripts, stemmers: snowball });
-  return ({ stamp, commands, author, ticket, operation = OPERATION.TRANSACTION }) => {
+  return ({ stamp, commands, author, ticket, ceilings, operation = OPERATION.TRANSACTION }) => {
     fuel = 0;
     const command =
       typeof commands === 'string'
@@ -97,7 +116,13 @@ export function newStore(
         : { operation: OPERATION.COMMANDS, value: encodeCommandList(commands) };
     const named = author === undefined ? {} : { flags: COMMAND_FLAG.AUTHOR, key: bytesOf(author) };
     const held = ticket === undefined ? {} : { key: bytesOf(ticket) };
-    const row = replica.one({ ...command, ...named, ...held }, stamp);
+    const entry = commandsEntry(
+      replica.state.appliedIndex + 1,
+      stamp,
+      [{ ...command, ...named, ...held }],
+      group,
+    );
+    const row = replica.apply(ceilings === undefined ? entry : withCeilings(entry, ceilings))[0]!;
     return { ...row, fuel, stateHash: `${replica.state.chainHigh} ${replica.state.chainLow}` };
   };
 }

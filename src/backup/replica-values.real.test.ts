@@ -13,6 +13,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import * as exporting from '../cli/export.ts';
 import * as inspect from '../cli/inspect/command.ts';
 import * as recover from '../cli/recover.ts';
+import * as statusCommand from '../cli/status.ts';
 import { runCaptured } from '../cli/testing/captured.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
 import { recordAt } from '../core/engine/stored-records.ts';
@@ -24,6 +25,7 @@ import { takeFull, writeFull } from './full.ts';
 import { historyOf, type KeyEvent } from './history.ts';
 import { loadFull, Replica, replicaAt } from './replica.ts';
 import { SCRATCH, ValueNeeded } from './replica-values.ts';
+import { restoreMatching } from './restore/match.ts';
 import { nextEntry } from './restore/settling.ts';
 import { editsOf, imageOf } from './standby/edits.ts';
 import { cutOverFrom } from './standby/switch-over.ts';
@@ -368,6 +370,29 @@ async function loseSevenths(node: LoneNode): Promise<void> {
     await expect(node.run(read)).rejects.toThrow('VALUE_DAMAGED');
   await until(() => storeOf(node).slab.cold.lost === SEVENTHS.length);
 }
+
+test('a restore by pattern replaces the keys with a lost value only if it may overwrite', async () => {
+  const node = await coldNode();
+  const plan = await node.backUp();
+  const whole = await restored(plan);
+  await loseSevenths(node);
+  const job = { plan, target: node.asTarget(), account: new Transcript().account };
+  const choices = { pattern: Buffer.from('*'), database: null, isDryRun: false, move: null };
+  const restore = (overwrites: boolean) =>
+    restoreMatching({ ...job, ...choices, overwrites, allowsJobLoss: true });
+  expect(await restore(false)).toMatchObject({ conflict: SEVENTHS.length, overwritten: 0 });
+  expect(await restore(true)).toMatchObject({ conflict: 0, overwritten: SEVENTHS.length });
+  expect(await contentOf(node)).toEqual(whole);
+  await until(() => storeOf(node).slab.cold.lost === 0);
+});
+
+test('`kv status` names lost values', async () => {
+  const node = await coldNode();
+  await loseSevenths(node);
+  const shown = async () =>
+    (await runCaptured([statusCommand], ['status', '--http', node.httpHostPort])).text;
+  await expect.poll(shown, { timeout: TIMEOUT_MS }).toContain('VALUE_LOST: 4 values are lost');
+});
 
 test.each(['before', 'after'])(
   'a standby that begins %s a loss goes on, and its switch-over needs the flag for gaps',

@@ -38,7 +38,7 @@ import { moreAddresses, outputOption, timeoutOption } from './options/arguments.
 import { withNodeFlags } from './options/http-nodes.ts';
 import { clusterIn, mixedClustersText } from './status/clusters.ts';
 import { askGivenNodes } from './status/given-nodes.ts';
-import { type GivenNode, otherMembers, withShortages } from './status/other-members.ts';
+import { type GivenNode, otherMembers, withCapacityWarnings } from './status/other-members.ts';
 
 const TIMEOUT_MS = 2000;
 /** A node may take seconds for the first check of a password. */
@@ -99,7 +99,7 @@ export function register(program: Command): void {
       const form = formOf(output);
       const members = await otherMembers(found, timeout, access);
       const others = members?.rows ?? [];
-      const given = found.map(({ status }) => withShortages(status, members?.view));
+      const given = found.map(({ status }) => withCapacityWarnings(status, members?.view));
       const nodes = members?.areAllGiven ? withoutSpareDefaults(given, command) : given;
       // Scripts read one line for each node from the raw form, and JSON has the name as a field.
       if (form === 'table') process.stdout.write(namesText(nodes));

@@ -327,7 +327,8 @@ async function compare(target: Target, item: Item): Promise<Found> {
   if (type === 'lease' && ownType === type) return 'equal';
   if (type !== ownType || at !== BigInt(expiresAt ?? -1)) return other;
   const reading = digestsOf(target.reader(database), [latin1(key)]);
-  const held = await reading.catch(expecting('TRANSACTION_TOO_LARGE'));
+  // A key with a damaged value differs from the backup's, so --overwrite replaces it.
+  const held = await reading.catch(expecting('TRANSACTION_TOO_LARGE', 'VALUE_DAMAGED'));
   if (held instanceof BackupError) return other;
   const difference = differenceOf(digestOfItem(item, Date.now()), held.get(latin1(key)));
   return difference === null ? 'equal' : other;

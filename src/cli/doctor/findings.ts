@@ -4,6 +4,7 @@
 
 import { errorRow } from '../../base/errors.ts';
 import { FILL_REMEDIES } from '../../operator/health/fill-texts.ts';
+import { DAMAGE_REMEDIES } from '../../operator/status/capacity-texts.ts';
 import { ADDRESS_REMEDY } from '../../runtime/members/standing.ts';
 import { withTarget } from '../../terminal/advice.ts';
 
@@ -34,8 +35,8 @@ export const FINDINGS = {
   DIRECTORY_UNWRITABLE: ['disk', 'error', "Give the node's user a --wal-dir that it can write to, and run this as that user."],
   FILE_SYSTEM_UNSAFE: ['disk', 'error', 'Put --wal-dir on ext4, XFS or btrfs, on a local disk and with barriers.'],
   DISK_SMALL: ['disk', 'warning', 'Add space, or lower the quota with `kv config set quota`.'],
-  VALUE_FILE_DAMAGED: ['disk', 'error', 'The node fetches a good copy from any member, so start those that are down. Test or replace the disk.'],
-  VALUE_LOST: ['disk', 'error', 'A backup names the keys. Drop or replace those values, or restore them from an older backup.'],
+  VALUE_FILE_DAMAGED: ['disk', 'error', DAMAGE_REMEDIES.VALUE_FILE_DAMAGED],
+  VALUE_LOST: ['disk', 'error', DAMAGE_REMEDIES.VALUE_LOST],
   CLOCK_OFF: ['clock', 'warning', 'Run NTP, and check it with `timedatectl`. Keys expire by these clocks.'],
   FEW_OPEN_FILES: ['limits', 'warning', 'Raise the hard limit: LimitNOFILE in systemd, --ulimit nofile in Docker.'],
   ADDRESS_SPACE_LIMITED: ['limits', 'warning', 'Remove LimitAS or `ulimit -v`. Limit the memory with a cgroup instead.'],

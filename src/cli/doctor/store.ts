@@ -8,18 +8,15 @@ import {
   fillText,
   type GroupFill,
 } from '../../operator/health/fill-texts.ts';
-import { limitText } from '../../operator/status/capacity-texts.ts';
+import { damageOf, limitText } from '../../operator/status/capacity-texts.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { Diagnosis } from './findings.ts';
 import { sizeText } from './rules.ts';
 
 export function judgeCapacity(to: Diagnosis, { node, capacity }: Examination): void {
   if (!capacity?.limits[0]) return;
-  const { memoryBytes, coldBytes, coldReads, blockingReads, damagedFiles, limits } = capacity;
-  if (damagedFiles > 0)
-    to.find('VALUE_FILE_DAMAGED', node, `${damagedFiles} of its value files have a damaged value`);
-  if (capacity.lostValues > 0)
-    to.find('VALUE_LOST', node, `${capacity.lostValues} of its values are lost`);
+  const { memoryBytes, coldBytes, coldReads, blockingReads, limits } = capacity;
+  for (const [code, detail] of damageOf(capacity)) to.find(code, node, detail);
   const { usedBytes, limitBytes } = limits.find(({ name }) => name === 'memory')!;
   if (usedBytes > FILL_WARNING * limitBytes) {
     const share = `${fillText(usedBytes / limitBytes)} of ${sizeText(limitBytes)}`;

@@ -11,7 +11,7 @@ import { type Access, asFailure } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
-import { shortagesOf } from '../../operator/status/capacity-texts.ts';
+import { capacityWarningsOf } from '../../operator/status/capacity-texts.ts';
 import type { ClusterView, NodeView } from '../../operator/status/types.ts';
 import type { NodeStatus } from '../status.ts';
 
@@ -44,10 +44,13 @@ export async function otherMembers(
   return { view, rows: (await Promise.all(rows)).flat(), areAllGiven: rest.length === 0 };
 }
 
-/** Adds the warnings about memory and disk, which a node's own health checks lack. */
-export function withShortages(status: NodeStatus, view: ClusterView | undefined): NodeStatus {
+/** Adds the warnings about memory, disk and damaged values, which a node's own health checks lack. */
+export function withCapacityWarnings(
+  status: NodeStatus,
+  view: ClusterView | undefined,
+): NodeStatus {
   const figures = view?.nodes.find(({ node }) => node === status.node)?.figures;
-  return figures ? { ...status, notes: [...status.notes, ...shortagesOf(figures)] } : status;
+  return figures ? { ...status, notes: [...status.notes, ...capacityWarningsOf(figures)] } : status;
 }
 
 /** A ready node is asked first: a removed or new one may not know the members. */

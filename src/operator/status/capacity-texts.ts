@@ -14,12 +14,30 @@ export function firstLimitOf({ nodes }: Pick<ClusterView, 'nodes'>): Limit | nul
   return limits.sort(byShare)[0] ?? null;
 }
 
-/** A node warns of its quota by itself. The texts have no exact figures, so that those of several nodes merge. */
-export function shortagesOf({ capacity, memoryBytes }: NodeFigures): string[] {
+export const DAMAGE_REMEDIES = {
+  VALUE_FILE_DAMAGED:
+    'The node fetches a good copy from any member, so start those that are down. Test or replace the disk.',
+  VALUE_LOST:
+    'A backup names the keys. Drop or replace those values, or restore them from an older backup with --match and --overwrite.',
+} as const;
+
+/** The damage that a node's values have now. */
+export function damageOf({ damagedFiles, lostValues }: Capacity) {
+  const found: [code: keyof typeof DAMAGE_REMEDIES, detail: string][] = [];
+  const files = damagedFiles === 1 ? '1 value file has' : `${damagedFiles} value files have`;
+  const values = lostValues === 1 ? '1 value is' : `${lostValues} values are`;
+  if (damagedFiles > 0) found.push(['VALUE_FILE_DAMAGED', `${files} a damaged value`]);
+  if (lostValues > 0) found.push(['VALUE_LOST', `${values} lost`]);
+  return found;
+}
+
+/** A node warns of its quota by itself. The texts of shortages have no exact figures, so that those of several nodes merge. */
+export function capacityWarningsOf({ capacity, memoryBytes }: NodeFigures): string[] {
   const isHigh = (name: string): boolean =>
     capacity?.limits.some((it) => it.name === name && shareOf(it) > FILL_WARNING) ?? false;
   const share = `more than ${fillText(FILL_WARNING)} of its room`;
   return [
+    ...(capacity ? damageOf(capacity) : []).map(([code, detail]) => `${code}: ${detail}`),
     isHigh('memory') &&
       `MEMORY_NEARLY_FULL: data that must stay in memory takes ${share}, and writes fail at 100 %`,
     isHigh('disk') && `DISK_NEARLY_FULL: the data takes ${share} on the disk`,

@@ -5,7 +5,7 @@ import { isTroubleCode, troublesOf } from '../groups/troubles.ts';
 import type { GroupsView } from '../groups/types.ts';
 import { FILL_REMEDIES } from '../health/fill-texts.ts';
 import type { Check } from '../health/health.ts';
-import { shortagesOf } from './capacity-texts.ts';
+import { capacityWarningsOf, DAMAGE_REMEDIES } from './capacity-texts.ts';
 import type { ClusterView, NodeView, Problem } from './types.ts';
 
 const PROBLEMS_MAX = 12;
@@ -41,6 +41,7 @@ const WARNING_REMEDIES: readonly (readonly [word: string, remedy: string])[] = [
 /** The advice for codes that no request fails with. */
 const OTHER_REMEDIES: Readonly<Record<string, string>> = {
   ...FILL_REMEDIES,
+  ...DAMAGE_REMEDIES,
   ADDRESS_OUTDATED: ADDRESS_REMEDY,
 };
 
@@ -129,8 +130,8 @@ function hasReadyQuorum({ nodes, groups }: Pick<ClusterView, 'nodes' | 'groups'>
 
 function findings({ lag, figures }: NodeView): Words[] {
   if (figures === null) return [SILENT];
-  const shortages = shortagesOf(figures).map((text) => coded(text)!);
-  return (lag ?? 0) > LAG_WARNING_ENTRIES ? [LAGGING, ...shortages] : shortages;
+  const warnings = capacityWarningsOf(figures).map((text) => coded(text)!);
+  return (lag ?? 0) > LAG_WARNING_ENTRIES ? [LAGGING, ...warnings] : warnings;
 }
 
 const DOWN: Words = {

@@ -375,11 +375,11 @@ async function damagedValue(machines: Machines): Promise<void> {
   link.close();
   const doctor = [LAUNCHER, 'doctor', addressOf(16)];
   await expect(doctor, [
-    ['VALUE_FILE_DAMAGED', 16, /1 of its value files/],
+    ['VALUE_FILE_DAMAGED', 16, /1 value file has/],
     ['LEVEL_LOW', null, /level is 8/],
   ]);
   await output([LAUNCHER, 'config', 'set', 'feature-level', `${FEATURE_LEVEL_MAX}`, addressOf(16)]);
-  await expect(doctor, [['VALUE_LOST', 16, /1 of its values/]]);
+  await expect(doctor, [['VALUE_LOST', 16, /1 value is lost/]]);
   await machines.end([16], 'SIGKILL');
 }
 

@@ -22,6 +22,15 @@ test('the scope of eviction comes along, also if it has changed while no importe
   expect(await target.run('NOTIFICATIONS GET')).toBe('xE');
 });
 
+test("the importer warns of a standby below its source's feature level, and names the remedy", async () => {
+  const { progress, follow, caughtUp } = await start(1, await LoneNode.boot({ featureLevel: 8 }));
+  await follow();
+  await caughtUp();
+  expect(progress.lines.join('\n')).toMatch(
+    /^warning: .* has a lower feature level .* `kv config set feature-level \d+ --\S+ \S+` there/m,
+  );
+});
+
 test('a switch-over stops for a standby that protects less, until the operator accepts that', async () => {
   const { source, target, sides, progress, follow } = await start(1, 1);
   await target.run(`${LRU} durability unsafe timeout 900`);

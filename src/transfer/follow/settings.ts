@@ -166,6 +166,14 @@ export function weaknessText(differences: readonly Difference[], target: Named):
   return `${target.name} protects data less than its source: ${listText(weaker)}. Run ${commands.join(' and ')} there`;
 }
 
+const isLowerLevel = ({ setting, source, target }: Difference): boolean =>
+  setting.key === 'featureLevel' && Number(target) < Number(source);
+
+function levelText({ source }: Difference, target: Named): string {
+  const raise = adviceAt(target, `\`kv config set feature-level ${source}\``);
+  return `${target.name} has a lower feature level than its source, so it stops following at a write that needs level ${source}. Upgrade its nodes, and run ${raise} there`;
+}
+
 /** The lines that name all these differences. */
 export function settingsNotes(differences: readonly Difference[], target: Named): string[] {
   const others = differences.filter(({ protectsLess }) => !protectsLess);
@@ -175,5 +183,6 @@ export function settingsNotes(differences: readonly Difference[], target: Named)
       ? []
       : [`note: these settings differ: ${listText(others)}. See \`kv config get\``]),
     ...(weakness === null ? [] : [`warning: ${weakness}`]),
+    ...others.filter(isLowerLevel).map((it) => `warning: ${levelText(it, target)}`),
   ];
 }

@@ -6,11 +6,13 @@ import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ErrorCode } from '../../../../src/base/errors.ts';
 import type { RequestView } from '../../../../src/core/protocol/client.ts';
+import { textOf } from '../../../../src/core/protocol/resp/client.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../src/core/types.ts';
 import { freePort } from '../../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../../harness/cluster.ts';
 import { connect, putView, StandaloneNodes } from '../../harness/lone-node.ts';
-import { ask } from '../../harness/redis-server.ts';
+import { ask, connect as connectRedis } from '../../harness/redis-server.ts';
+import { eventually } from '../../harness/repeat.ts';
 import { demand } from '../../harness/verdict.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -65,6 +67,12 @@ async function refuseSizes(standalone: StandaloneNodes, cluster: Cluster): Promi
   const limitValues = (size: string) =>
     ask(cluster.address(2), 'CONFIG', 'SET', 'proto-max-bulk-len', size);
   await limitValues('8mb');
+  // A follower may apply the change after its reply. It answers a pattern from its own replica.
+  const redis = connectRedis(cluster.address(2));
+  await eventually(async () => {
+    const { items } = await redis.call('CONFIG', 'GET', 'proto-max-bulk-*');
+    demand(textOf(items[1]!) === `${VALUE_BYTES_MAX}`, 'node 2 lacks the new limit');
+  }).finally(() => redis.close());
   const connection = await connect(cluster.member(2).port);
   const requests: [ErrorCode, Partial<RequestView>][] = [
     ['KEY_TOO_LARGE', { key: new Uint8Array(KEY_BYTES_MAX + 1) }],
@@ -72,7 +80,8 @@ async function refuseSizes(standalone: StandaloneNodes, cluster: Cluster): Promi
   ];
   for (const [code, parts] of requests) {
     const answer = await connection.request(putView(parts));
-    demand(answer.kind === 'failure' && answer.code === code, `not ${code} but ${answer.kind}`);
+    const outcome = answer.kind === 'failure' ? answer.code : answer.kind;
+    demand(outcome === code, `not ${code} but ${outcome}`);
     standalone.reported.push(code);
   }
   connection.close();

@@ -87,7 +87,7 @@ for (const vector of corpus('replies.json')) {
       REDIRECT: { kind: 'redirect', address },
       METRICS: { kind: 'metrics', metrics },
       PONG: { kind: 'pong' },
-      WELCOME: { kind: 'welcome', groups: 0, rules: '' },
+      WELCOME: { kind: 'welcome', features: vector.features, groups: 0, rules: '' },
     }),
   ).get(vector.reply);
   test(`reply: ${vector.name}`, () => {

@@ -30,6 +30,11 @@ const libraryOf = (n: number): string =>
 const repeatsTime = (words: Words): boolean =>
   words.filter((word) => /^[ep]x(at)?$/i.test(word)).length > 1;
 
+/** Valkey 9.1 counts a negative offset in a large sorted set from the end, while Redis finds nothing. */
+const storesFromEnd = (words: Words): boolean =>
+  /^zrangestore$/i.test(words[0]!) &&
+  words.some((word, at) => /^limit$/i.test(word) && words[at + 1]?.startsWith('-'));
+
 export interface WriterPlan {
   readonly seed: number;
   readonly server: 'redis' | 'latest' | 'valkey' | 'old' | 'cluster';
@@ -116,11 +121,15 @@ export class Writer {
       ...(server === 'old' ? ['pfmerge', 'swapdb'] : []),
       // It overflows in DECRBY, and ZRANGESTORE crashes it.
       ...(server === 'old' ? [I64_MIN, 'zrangestore'] : []),
+      // It lets a deleted entry be claimed. Redis 7 does not, so the importer would copy the stream again.
+      ...(server === 'old' ? ['xclaim', 'xautoclaim'] : []),
       ...(server === 'cluster' ? ['script', 'restore-asking'] : []),
       ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
     ];
     const isWanted = (words: Words) =>
-      !words.some((it) => unwanted.includes(it.toLowerCase())) && !repeatsTime(words);
+      !words.some((it) => unwanted.includes(it.toLowerCase())) &&
+      !repeatsTime(words) &&
+      !(server === 'valkey' && storesFromEnd(words));
     return [first!.select(), ...commands.filter((all) => all.every(isWanted)).flat()];
   }
 

@@ -1,6 +1,7 @@
 /** Compares the settings of a cluster with those of the cluster that it follows (ADR 0076). */
 
 import { decodeUtf8 } from '../../base/text.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { EVICTION_SETTINGS } from '../../core/features/eviction/public.ts';
 import { isRedeliveryOff } from '../../core/features/redelivery/public.ts';
 import { wordsToGet } from '../../core/features/settings/public.ts';
@@ -170,7 +171,7 @@ const isLowerLevel = ({ setting, source, target }: Difference): boolean =>
   setting.key === 'featureLevel' && Number(target) < Number(source);
 
 function levelText({ source }: Difference, target: Named): string {
-  const raise = adviceAt(target, `\`kv config set feature-level ${source}\``);
+  const raise = adviceAt(target, `\`kv config set feature-level ${FEATURE_LEVEL_MAX}\``);
   return `${target.name} has a lower feature level than its source, so it stops following at a write that needs level ${source}. Upgrade its nodes, and run ${raise} there`;
 }
 
